@@ -3,8 +3,10 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use regex::Regex;
+use rmqtop::action::Runbook;
 use std::fs;
 use std::path::{Path, PathBuf};
+use strum::IntoEnumIterator;
 
 /// The modules of each crate. Each may use only those before it.
 const LAYERS: [(&str, &[&str]); 7] = [
@@ -341,4 +343,60 @@ fn commands_in_advice_are_typed() {
         }
     }
     assert!(literal.is_empty(), "use `Rmqtop` and an aim: {literal:#?}");
+}
+
+/// Advice is only text in these types, so a key could not follow it.
+#[test]
+fn released_refusals_stay_at_the_edge() {
+    let edges = [
+        "runbook/released.rs",
+        "runbook/plan.rs",
+        "runbook/export.rs",
+        "engine/released.rs",
+        "app/msg.rs",
+        "app/modal.rs",
+        "app/modal/refusal.rs",
+        "app/modal/interrupted.rs",
+        "view/modal/plan.rs",
+        "tui.rs",
+        "cli/console.rs",
+        "cli/plan.rs",
+        "cli/run.rs",
+    ];
+    let released = Regex::new(r"plan::(\{[^}]*)?Refusal\b|answer::Answer\b").unwrap();
+    for (path, text) in sources() {
+        let is_edge = edges.iter().any(|edge| path == Path::new(edge));
+        assert!(
+            is_edge || !released.is_match(&code(&text)),
+            "{} uses a released type",
+            path.display()
+        );
+    }
+}
+
+/// A runbook that advice names only in its text has no key in the console.
+#[test]
+fn runbooks_in_advice_are_values() {
+    let names = Runbook::iter()
+        .map(<&str>::from)
+        .filter(|name| name.contains('-'));
+    let names = names.collect::<Vec<_>>().join("|");
+    let start = r"(advice!|\.instead|\.then|\.step)\(\s*(format!\(\s*)?";
+    let as_text = Regex::new(&format!(r#"{start}"([^"]*[^"\w-])?({names})[^\w-][^"]*"#)).unwrap();
+    let mut found = Vec::new();
+    for (path, text) in sources() {
+        let code = code(&text);
+        // The first argument of a plan's step is its id.
+        let is_id = |words: &str| words.starts_with(".step") && path.starts_with("runbook");
+        let sentences = as_text.find_iter(&code).map(|found| found.as_str());
+        found.extend(
+            sentences
+                .filter(|words| !is_id(words))
+                .map(|words| format!("{}: {words}", path.display())),
+        );
+    }
+    assert!(
+        found.is_empty(),
+        "use `advice!` and `Runbook::named`: {found:#?}"
+    );
 }

@@ -29,6 +29,7 @@ use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::runbook::fence::Attestation;
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::refused::Refused;
 use crate::runs::offer::PlanOffer;
 use crate::sources::Watch;
 use crate::tui::{self, Backend, Begun, Opening};
@@ -302,12 +303,12 @@ impl Backend for Client {
         &mut self,
         action: Action,
         attested: Attestation,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refusal>> {
+    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
         let engine = self.engine.clone();
         Box::pin(async move { engine.offer(&action, attested).await })
     }
 
-    fn offer_rest(&mut self, run: RunId) -> Option<BoxFuture<'static, Result<PlanOffer, Refusal>>> {
+    fn offer_rest(&mut self, run: RunId) -> Option<BoxFuture<'static, Result<PlanOffer, Refused>>> {
         let engine = self.engine.clone();
         Some(Box::pin(async move { engine.offer_rest(&run).await }))
     }
@@ -315,7 +316,7 @@ impl Backend for Client {
     fn recheck(
         &mut self,
         confirmed: Arc<PlanOffer>,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refusal>> {
+    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
         let engine = self.engine.clone();
         Box::pin(async move { engine.recheck(&confirmed).await })
     }

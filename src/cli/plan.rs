@@ -9,6 +9,7 @@ use crate::findings::Severity;
 use crate::runbook::draft::Proposal;
 use crate::runbook::export::{self, Ways};
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::refused::Refused;
 use crate::runbook::summary::{self, Topic};
 use crate::view::summary::{GUTTER, Row, fitted, short};
 use clap::{Args, ValueEnum};
@@ -54,7 +55,7 @@ pub async fn run(cluster: &Cluster, args: &PlanArgs, out: &Out) -> anyhow::Resul
 
 /// Prints a plan or its refusal; on a terminal only the summary, unless it `is_verbose`.
 pub(super) fn print_for_reader(
-    proposed: &Result<Proposal, Refusal>,
+    proposed: &Result<Proposal, Refused>,
     cluster: &Cluster,
     format: Format,
     is_verbose: bool,
@@ -63,9 +64,10 @@ pub(super) fn print_for_reader(
     let is_short = !is_verbose && format == Format::Text && std::io::stdout().is_terminal();
     let proposal = match proposed {
         Ok(proposal) => proposal,
-        Err(refusal) => {
+        Err(refused) => {
+            let refusal = &Refusal::from(refused.clone());
             let text = match format {
-                Format::Text if is_short => summary::refusal(refusal),
+                Format::Text if is_short => summary::refusal(refused),
                 Format::Text | Format::Sh => export::refusal_text(refusal),
                 Format::Json => export::refusal_json(refusal)?,
                 Format::Markdown => export::refusal_markdown(refusal),
@@ -173,7 +175,7 @@ pub fn print(
     out: &Out,
 ) -> anyhow::Result<u8> {
     print_for_reader(
-        &planned.clone().map(Proposal::from),
+        &planned.clone().map(Proposal::from).map_err(Refused::from),
         cluster,
         format,
         true,

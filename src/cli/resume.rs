@@ -102,7 +102,7 @@ async fn go_on(
         Err(refusal) => {
             let code = refused(&refusal.reason);
             if let Some(instead) = &refusal.instead {
-                say(format_args!("instead: {instead}"));
+                say(format_args!("instead: {}", instead.words()));
             }
             return Ok(code);
         }

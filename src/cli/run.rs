@@ -23,6 +23,7 @@ use crate::model::name::RunId;
 use crate::runbook::arg::fields::Fields;
 use crate::runbook::draft::Proposal;
 use crate::runbook::plan::Refusal;
+use crate::runbook::refused::Refused;
 use crate::runs::offer::PlanOffer;
 use anyhow::Context;
 use clap::{Args, ValueEnum};
@@ -154,7 +155,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
 
 /// Shows the plan, unless the run's event stream will start with it.
 fn show(
-    planned: &Result<Proposal, Refusal>,
+    planned: &Result<Proposal, Refused>,
     cluster: &Cluster,
     args: &RunArgs,
     execute: Execute,
@@ -165,7 +166,7 @@ fn show(
             plan::print_for_reader(planned, cluster, format, args.verbose, out)?;
         }
         (None, Err(refusal)) => {
-            let line = serde_json::json!({ "event": "refused", "refusal": refusal });
+            let line = serde_json::json!({ "event": "refused", "refusal": Refusal::from(refusal.clone()) });
             out.line(&line.to_string())?;
         }
         (None, Ok(Proposal { plan, .. })) if execute == Execute::No => {

@@ -308,7 +308,8 @@ impl App {
             Msg::Observed(batch) => self.observed(batch, now),
             Msg::Planned { ticket, answer } => {
                 self.find_kept_keys(now);
-                return self.planned(ticket, answer.map(|plan| Proposal::from(plan).into()), now);
+                let answer = answer.map(|plan| Proposal::from(plan).into());
+                return self.planned(ticket, answer.map_err(Into::into), now);
             }
             Msg::Proposed(it) => {
                 self.find_kept_keys(now);

@@ -26,9 +26,11 @@ use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::runbook::draft::Proposal;
 use crate::runbook::fence::{Attestation, Fence};
+use crate::runbook::fingerprint;
 use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Refusal};
-use crate::runs::offer::PlanOffer;
+use crate::runbook::refused::Refused;
+use crate::runs::offer::{Origin, PlanOffer, PlanRequest};
 use crate::runs::record::{Kept, Review, RunNews, RunRecord};
 use crate::view::pane;
 use crate::view::theme::Theme;
@@ -110,13 +112,13 @@ pub trait Backend: Send {
         &mut self,
         action: Action,
         attested: Attestation,
-    ) -> BoxFuture<'static, Result<Proposal, Refusal>> {
+    ) -> BoxFuture<'static, Result<Proposal, Refused>> {
         let plan = match attested.consent {
             _ if attested.fence == Fence::Attested => self.plan_fenced(action),
             Consent::Given => self.plan_accepting_loss(action),
             Consent::Withheld => self.plan(action),
         };
-        Box::pin(async { plan.await.map(Proposal::from) })
+        Box::pin(async { Ok(Proposal::from(plan.await?)) })
     }
     /// Like `propose`, with what `recheck` needs.
     #[doc(hidden)]
@@ -124,25 +126,42 @@ pub trait Backend: Send {
         &mut self,
         action: Action,
         attested: Attestation,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refusal>> {
-        let proposal = self.propose(action, attested);
-        Box::pin(async { proposal.await.map(PlanOffer::from) })
+    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
+        let proposal = self.propose(action.clone(), attested);
+        let origin = Origin::Request(Arc::new(PlanRequest {
+            action,
+            attested,
+            input: None,
+        }));
+        Box::pin(async { Ok(PlanOffer::new(proposal.await?, origin)) })
     }
     /// Like `review`, with what `recheck` needs; `None` leaves it to `review`.
     #[doc(hidden)]
     fn offer_rest(
         &mut self,
         _run: RunId,
-    ) -> Option<BoxFuture<'static, Result<PlanOffer, Refusal>>> {
+    ) -> Option<BoxFuture<'static, Result<PlanOffer, Refused>>> {
         None
     }
-    /// Plans a confirmed offer again. Changes nothing.
+    /// Plans a confirmed offer again, and notes how the two differ. Changes nothing.
     #[doc(hidden)]
     fn recheck(
         &mut self,
         confirmed: Arc<PlanOffer>,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refusal>> {
-        Box::pin(async { Ok(Arc::unwrap_or_clone(confirmed)) })
+    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
+        let proposal = match &confirmed.origin {
+            Origin::Request(request) => self.propose(request.action.clone(), request.attested),
+            Origin::Caller | Origin::Resumption(_) => self.propose(
+                confirmed.proposal.plan.action.clone(),
+                Attestation::default(),
+            ),
+        };
+        Box::pin(async move {
+            let fresh = proposal.await?;
+            let changes =
+                fingerprint::differences(&confirmed.proposal.plan.basis, &fresh.plan.basis);
+            Ok(confirmed.renewed(fresh, changes))
+        })
     }
     /// What happened in the last day. Called once, with `start`.
     #[doc(hidden)]

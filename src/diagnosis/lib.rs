@@ -13,4 +13,4 @@ pub mod lint;
 pub mod timeline;
 
 use rmqtop_core::{input, invocation, model, syntax};
-use rmqtop_planning::{action, runbook};
+use rmqtop_planning::{action, advice, runbook};

@@ -15,6 +15,7 @@ mod new_queues;
 pub mod prepare;
 mod probes;
 mod recheck;
+mod released;
 mod resuming;
 pub mod rights;
 pub mod run;
@@ -39,7 +40,7 @@ use crate::remote::knock::{Knock, OverNetwork};
 use crate::runbook;
 use crate::runbook::draft::{Draft, Proposal};
 use crate::runbook::fence::Attestation;
-use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::refused::Refused;
 use crate::runbook::{departure, named_losses, startability};
 use crate::runs::offer::{InputFile, PlanRequest};
 use crate::sources::Fleet;
@@ -168,31 +169,17 @@ impl Engine {
         self.fleet.survey(&kinds).await
     }
 
-    /// Plans from fresh observations. If a refusal may resolve itself, it retries for a while.
-    pub async fn plan(&self, action: &Action) -> Result<Plan, Refusal> {
-        self.propose(action, Attestation::default())
-            .await
-            .map(Proposal::into_plan)
-    }
-
-    /// Like `plan`, for an operator who attests that the lost hosts stay off (`--fenced`).
-    pub async fn plan_fenced(&self, action: &Action) -> Result<Plan, Refusal> {
-        self.propose(action, Attestation::FENCED)
-            .await
-            .map(Proposal::into_plan)
-    }
-
     /// Like `plan`, with what the operator has attested, and with the plan's summary.
     #[doc(hidden)]
     pub async fn propose(
         &self,
         action: &Action,
         attested: Attestation,
-    ) -> Result<Proposal, Refusal> {
+    ) -> Result<Proposal, Refused> {
         Ok(self.offer(action, attested).await?.proposal)
     }
 
-    async fn plan_patiently(&self, request: &PlanRequest) -> Result<Proposal, Refusal> {
+    async fn plan_patiently(&self, request: &PlanRequest) -> Result<Proposal, Refused> {
         let (draft, ..) = self.draft_patiently(request).await?;
         Ok(draft.finish())
     }
@@ -201,7 +188,7 @@ impl Engine {
     async fn draft_patiently(
         &self,
         request: &PlanRequest,
-    ) -> Result<(Draft, Model, Moment), Refusal> {
+    ) -> Result<(Draft, Model, Moment), Refused> {
         let PlanRequest {
             action,
             attested,
@@ -241,7 +228,7 @@ impl Engine {
         attested: Attestation,
         begun: Instant,
         input: InputFile,
-    ) -> Result<(Draft, Model, Moment), Refusal> {
+    ) -> Result<(Draft, Model, Moment), Refused> {
         let (mut draft, mut model) = Box::pin(self.draft(action, attested, begun, &input)).await?;
         let now = crate::clock::now();
         let sockets = self.try_sockets(&draft.plan).await;

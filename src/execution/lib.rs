@@ -12,4 +12,4 @@ pub mod executor;
 
 use rmqtop_core::{clock, input, invocation, model};
 use rmqtop_io::{config, remote, sources, system};
-use rmqtop_planning::{action, guard, runbook, runs};
+use rmqtop_planning::{action, advice, guard, runbook, runs};

@@ -4,7 +4,8 @@
 //! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`), what it requires and its planner,
 //! and its line in the table of `catalog`: copy `rename_cluster`.
 
-pub mod answer;
+#[doc(hidden)]
+pub mod advice;
 pub mod arg;
 mod blast;
 mod catalog;
@@ -32,6 +33,7 @@ pub(crate) mod forecast;
 pub mod harm;
 pub mod hint;
 mod judge;
+mod judgement;
 #[doc(hidden)]
 pub mod loss;
 mod matches;
@@ -44,7 +46,12 @@ pub mod plan;
 mod prelude;
 pub mod question;
 #[doc(hidden)]
+pub mod refused;
+mod released;
+#[doc(hidden)]
 pub mod remainder;
+#[doc(hidden)]
+pub mod repairs;
 mod request;
 #[doc(hidden)]
 pub mod requirements;
@@ -56,8 +63,6 @@ pub mod spec;
 #[doc(hidden)]
 pub mod startability;
 mod steps;
-#[doc(hidden)]
-pub mod suggestion;
 #[doc(hidden)]
 pub mod summary;
 pub mod target;
@@ -72,6 +77,7 @@ pub mod way_back;
 pub mod written;
 
 pub use facts::{also_asks, asks_by_members, counts_messages, reads_queues};
+pub use released::{answer, plan, plan_fenced};
 
 use crate::action::{Action, Runbook, Tier};
 use crate::model::Model;
@@ -83,7 +89,7 @@ use catalog::{
 };
 use draft::Draft;
 use fence::Attestation;
-use plan::{Plan, Refusal};
+use refused::Refused;
 use spec::RunbookSpec;
 use strum::IntoEnumIterator;
 use target::Asked;
@@ -120,25 +126,6 @@ pub fn message_of(action: &Action) -> Result<crate::model::fate::route_trace::En
     envelope(action)
 }
 
-/// Plans `action` from what is known at `now`.
-///
-/// # Errors
-///
-/// A refusal with every check that was made, if the action would do harm, or if too little is known to
-/// rule that out.
-pub fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
-    draft(action, Attestation::default(), model, now).map(|draft| draft.finish().plan)
-}
-
-/// Like `plan`, for an operator who attests that the lost hosts stay off (`--fenced`).
-///
-/// # Errors
-///
-/// Like `plan`.
-pub fn plan_fenced(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
-    draft(action, Attestation::FENCED, model, now).map(|draft| draft.finish().plan)
-}
-
 /// Plans `action` with what the operator has attested.
 #[doc(hidden)]
 pub fn draft(
@@ -146,7 +133,7 @@ pub fn draft(
     attested: Attestation,
     model: &Model,
     now: Moment,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let asked = Asked { action, model, now };
     refuse_blank(action)?;
     rights::check(asked)?;
@@ -158,14 +145,14 @@ pub fn draft(
         return Err(checks::Checks::refusal(action, check, answer));
     }
     if let Some((reason, outside)) = contained::forbids(asked).zip(action.spec().outside) {
-        return checks::Checks::new(action).refuse(reason, outside.instead);
+        return checks::Checks::new(action).refuse(reason, (outside.instead)());
     }
     planner(asked, attested.consent, attested.fence)
 }
 
 /// Refuses an action with an empty argument, which only Rust callers and their journals can supply.
 #[doc(hidden)]
-pub fn refuse_blank(action: &Action) -> Result<(), Refusal> {
+pub fn refuse_blank(action: &Action) -> Result<(), Refused> {
     let fault = action.blank_argument();
     fault.map_or(Ok(()), |fault| {
         Err(checks::Checks::new(action).refused(fault.words))

@@ -3,12 +3,19 @@
 use super::plans::{asked, plan, refusal};
 use super::scene::Scene;
 use super::stage::Stage;
+use rmqtop::action::Runbook;
 use rmqtop::app::App;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::keymap::{KeyRules, rebound};
 use rmqtop::app::modal::Modal;
 use rmqtop::app::msg::Msg;
+use rmqtop::app::msg::Proposed;
+use rmqtop::model::aim::Aim;
+use rmqtop::model::name::NodeName;
+use rmqtop::runbook::advice::{Advice, Suggestion};
+use rmqtop::runbook::refused::Refused;
 use rmqtop::view::pane::panes;
+use rmqtop_planning::advice;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -131,60 +138,86 @@ fn an_own_binding_wins_over_an_action_key() {
     assert!(stage.app.frozen.is_some());
 }
 
-fn refused_with(advice: &str) -> Stage {
+fn second() -> NodeName {
+    NodeName::parse("rabbit@rabbit-node2").unwrap()
+}
+
+fn refused_with(advice: Advice) -> Stage {
     let mut stage = healthy();
     let ticket = asked(&stage.press("2 s")).ticket;
-    let mut refusal = refusal();
-    refusal.instead = Some(advice.to_owned());
-    stage.update(Msg::Planned {
+    let refused = Refused {
+        instead: Some(advice),
+        ..refusal().into()
+    };
+    stage.update(Msg::Proposed(Proposed {
         ticket,
-        answer: Box::new(Err(refusal)),
-    });
+        answer: Box::new(Err(refused)),
+    }));
     stage
 }
 
 #[rstest]
-#[case("move the VIP first: vip-move", Some("vip-move"))]
+#[case(advice!("move the VIP first: {}", Runbook::VipMove.command()), Some("vip-move"))]
 #[case(
-    "start it first: service rabbit-node2 haproxy start",
+    Runbook::Service.command().words(["rabbit-node2", "haproxy", "start"]).into(),
     Some("service rabbit-node2 haproxy start")
 )]
 #[case(
-    "it's hung: `rmqtop run stop-node rabbit@rabbit-node2 --kill`; then",
+    advice!(
+        "it's hung: {}; then",
+        Runbook::StopNode.on(&second()).flag("kill").run(&Aim::default())
+    ),
     Some("stop-node rabbit@rabbit-node2 --kill")
 )]
 #[case(
-    "stop-node rabbit@rabbit-node2, without --kill",
+    advice!("{}, without --kill", Runbook::StopNode.on(&second())),
     Some("stop-node rabbit@rabbit-node2")
 )]
 #[case(
-    "wipe rabbit@rabbit-node2 to make it blank",
+    advice!("{} to make it blank", Runbook::Wipe.on(&second())),
     Some("wipe rabbit@rabbit-node2")
 )]
 #[case(
-    r"mirror-sync 'a, b'\''c' --vhost='x y'",
+    Runbook::MirrorSync.command().word("a, b'c").assignment("vhost", "x y").into(),
     Some(r"mirror-sync 'a, b'\''c' --vhost='x y'")
 )]
-#[case::english("leave out --keep, or join the other way round, and bind one", None)]
-#[case::a_name("empty 'x; stop-cluster'", None)]
-fn a_key_plans_what_a_refusal_advises(#[case] advice: &str, #[case] action: Option<&str>) {
+#[case::english("leave out --keep, or join the other way round, and bind one".into(), None)]
+#[case::a_name(advice!("empty {}", "x; stop-cluster"), None)]
+fn a_key_plans_what_a_refusal_advises(#[case] advice: Advice, #[case] action: Option<&str>) {
     let mut stage = refused_with(advice);
     assert_eq!(stage.text(120, 35).contains("! plans"), action.is_some());
     assert_eq!(planned(&stage.types("!")).as_deref(), action);
 }
 
 #[rstest]
-#[case("first: node-type NODE disc")]
-#[case("`rmqtop run recover-lost-node --fenced` saves those queues")]
-fn only_the_operator_fills_a_placeholder_or_attests(#[case] advice: &str) {
-    let mut stage = refused_with(advice);
+#[case(Runbook::NodeType.command().placeholder("NODE").word("disc"))]
+#[case(Runbook::RecoverLostNode.command().left_open("--fenced"))]
+fn only_the_operator_fills_a_placeholder_or_attests(#[case] command: Suggestion) {
+    let mut stage = refused_with(command.into());
     assert!(stage.types("!").iter().all(Effect::is_harmless));
     assert!(matches!(stage.app.modals.last(), Some(Modal::Form(_))));
 }
 
 #[test]
+fn the_text_of_a_released_refusal_is_shown_and_never_read() {
+    let mut stage = healthy();
+    let ticket = asked(&stage.press("2 s")).ticket;
+    let mut refusal = refusal();
+    refusal.instead = Some("move the VIP first: vip-move".to_owned());
+    let answer = Box::new(Err(refusal));
+    stage.update(Msg::Planned { ticket, answer });
+    assert!(matches!(stage.app.modals.last(), Some(Modal::Refused(..))));
+    assert!(stage.text(120, 35).contains("move the VIP first: vip-move"));
+    assert_eq!(planned(&stage.types("!")), None);
+}
+
+#[test]
 fn a_refusal_has_alternatives_and_can_be_tried_again() {
-    let mut stage = refused_with("rejoin rabbit@rabbit-node2, or forget rabbit@rabbit-node2");
+    let mut stage = refused_with(advice!(
+        "{}, or {}",
+        Runbook::Rejoin.on(&second()),
+        Runbook::Forget.on(&second())
+    ));
     assert_eq!(
         planned(&stage.clone().press("r")).unwrap(),
         "stop-app rabbit@rabbit-node1"

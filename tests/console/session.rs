@@ -2,7 +2,7 @@
 //! else is scripted.
 
 use super::cluster::host;
-use super::plans::{plan, run_events};
+use super::plans::{plan, refusal, run_events};
 use super::scene::{Scene, Vip, addresses};
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use futures_util::future::BoxFuture;
@@ -20,6 +20,7 @@ use rmqtop::guard::{Confirmation, Mode};
 use rmqtop::model::name::RunId;
 use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
 use rmqtop::model::subject::Subject;
+use rmqtop::runbook::fence::Attestation;
 use rmqtop::runbook::plan::{Plan, Refusal};
 use rmqtop::tui::runtime::{Runtime, Signals};
 use rmqtop::tui::{Backend, Begun};
@@ -41,6 +42,8 @@ struct Scripted {
     ran: mpsc::Sender<()>,
     /// The channel that carries run updates to the console.
     news: Option<mpsc::Sender<RunNews>>,
+    /// The answers to the next requests for a plan, the last first. Afterwards it is always the same plan.
+    plans: Vec<Result<Plan, Refusal>>,
 }
 
 impl Scripted {
@@ -71,7 +74,7 @@ impl Backend for Scripted {
     }
     fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
         self.note(format!("survey {action}"));
-        async { Ok(plan()) }.boxed()
+        std::future::ready(self.plans.pop().unwrap_or_else(|| Ok(plan()))).boxed()
     }
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun {
         self.note(format!("execute {} {:?}", plan.action, confirmation.typed));
@@ -145,6 +148,7 @@ fn bench() -> Bench {
         log: Arc::clone(&log),
         ran: tell,
         news: None,
+        plans: Vec::new(),
     });
     Bench {
         runtime: Runtime::new(terminal, app, theme, backend),
@@ -222,10 +226,37 @@ async fn an_operator_restarts_a_node_and_leaves() {
             "start",
             "follow",
             "survey restart-app rabbit@rabbit-node3",
+            "survey restart-app rabbit@rabbit-node3",
             "execute restart-app rabbit@rabbit-node3 [\"rabbit@rabbit-node3\"]",
             "poll"
         ]
     );
+}
+
+/// What a backend with only the released methods says about a confirmed plan, if its next answer is `second`.
+async fn rechecked(second: Result<Plan, Refusal>) -> Result<Vec<String>, String> {
+    let mut backend = Scripted {
+        log: Log::default(),
+        ran: mpsc::channel(1).0,
+        news: None,
+        plans: vec![second, Ok(plan())],
+    };
+    let confirmed = backend.offer(plan().action, Attestation::default()).await;
+    let fresh = backend.recheck(Arc::new(confirmed.unwrap())).await;
+    fresh
+        .map(|offer| offer.news())
+        .map_err(|refused| refused.reason)
+}
+
+#[tokio::test]
+async fn a_callers_backend_plans_again_after_the_confirmation() {
+    assert_eq!(rechecked(Ok(plan())).await, Ok(Vec::new()));
+    assert_eq!(rechecked(Err(refusal())).await, Err(refusal().reason));
+    let mut shorter = plan();
+    let first = shorter.steps.iter().position(|step| step.change.is_some());
+    let dropped = shorter.steps.remove(first.unwrap());
+    let news = rechecked(Ok(shorter)).await.unwrap();
+    assert_eq!(news, [format!("no longer planned: {}", dropped.title)]);
 }
 
 #[tokio::test]

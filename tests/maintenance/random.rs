@@ -112,7 +112,7 @@ impl Maintenance {
                 self.carry_out(offer.clone()).await;
                 self.compare(&offer, &before, &self.service().await);
             }
-            Err(refusal) => assert!(refusal.instead.is_some(), "{refusal}: {:#?}", self.log),
+            Err(refusal) => assert!(refusal.instead.is_some(), "{refusal:?}: {:#?}", self.log),
         }
     }
 

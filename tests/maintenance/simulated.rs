@@ -16,7 +16,8 @@ use crate::invocation::haproxy::{AdminChannel, ServerState, SetServer};
 use crate::model::name::{HaproxyName, RunId, SocketPath};
 use crate::runbook::fence::Attestation;
 use crate::runbook::harm::Harm;
-use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::plan::Plan;
+use crate::runbook::refused::Refused;
 use crate::runs::offer::PlanOffer;
 use crate::sim::world::{BACKEND, World};
 use clap::Parser;
@@ -55,7 +56,7 @@ impl Site {
         self.demo.simulation.settled().await;
     }
 
-    async fn offer(&self, line: &str) -> Result<PlanOffer, Refusal> {
+    async fn offer(&self, line: &str) -> Result<PlanOffer, Refused> {
         let Some(Command::Run(args)) = command(&format!("rmqtop run {line}")) else {
             panic!("another command");
         };
@@ -150,12 +151,13 @@ async fn the_vip_does_not_move_to_a_standby_without_servers() {
         let refusal = site.offer(line).await.unwrap_err();
         assert!(
             refusal.preflight.iter().any(|check| check.id == "P144"),
-            "{line}: {refusal}"
+            "{line}: {refusal:?}"
         );
     }
     let instead = site.offer("vip-move").await.unwrap_err().instead.unwrap();
-    let (_, advice) = instead.split_once(": ").unwrap();
-    assert_eq!(site.run(advice).await, RunOutcome::Done);
+    let advice = instead.runbooks()[0].line();
+    assert!(instead.words().ends_with(&advice), "{instead:?}");
+    assert_eq!(site.run(&advice).await, RunOutcome::Done);
     site.settle().await;
     let offer = site.offer("vip-move").await.unwrap();
     assert_eq!(harm(&offer), Harm::None);
@@ -216,7 +218,7 @@ async fn a_resumed_leave_names_a_queue_that_came_meanwhile(#[case] release: &str
             .is_empty()
     );
     let refusal = site.engine.review(&run).await.unwrap_err();
-    assert!(refusal.reason.ends_with("deleted: late"), "{refusal}");
+    assert!(refusal.reason.ends_with("deleted: late"), "{refusal:?}");
     let rest = site.engine.offer_rest(&run).await.unwrap();
     assert_eq!(harm(&rest), Harm::Loss);
     let confirmed = rest.proposal.plan.clone();
@@ -234,11 +236,15 @@ async fn a_resumed_leave_is_refused_for_a_new_stream_with_one_replica() {
         .await;
     site.world(|world| world.declare_stream_on(2, "late"));
     let refusal = site.engine.offer_rest(&run).await.unwrap_err();
-    assert!(refusal.reason.ends_with("these streams: late"), "{refusal}");
+    assert!(
+        refusal.reason.ends_with("these streams: late"),
+        "{refusal:?}"
+    );
     let instead = refusal.instead.unwrap();
     for host in ["rabbit-node1", "rabbit-node2"] {
         let advice = format!("quorum-grow rabbit@{host}");
-        assert!(instead.contains(&advice), "{instead}");
+        assert!(instead.words().contains(&advice), "{instead:?}");
+        assert!(instead.runbooks().iter().any(|grow| grow.line() == advice));
     }
 }
 

@@ -4,7 +4,7 @@ use super::Checked;
 use crate::cli::lint;
 use crate::cli::output::Out;
 use crate::findings::Severity;
-use crate::findings::draft::{Draft, Rule};
+use crate::findings::draft::{Draft, Rule, Step};
 use crate::model::aim::Rmqtop;
 use crate::model::collections::IntoTree;
 use crate::model::words::and;
@@ -113,7 +113,7 @@ fn explanation(finding: &Draft, out: &Out) -> Vec<(&'static str, String)> {
     let remedy = finding
         .command()
         .map(|command| out.aim().bare(Rmqtop::plan(command)))
-        .or_else(|| finding.next_step().map(ToString::to_string))
+        .or_else(|| finding.next_step().map(Step::words))
         .or_else(|| Some(finding.rule.definition()?.next.to_owned()));
     [effect, cause, remedy.map(|remedy| ("remedy", remedy))]
         .into_iter()

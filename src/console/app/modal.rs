@@ -9,6 +9,7 @@ pub mod palette;
 mod pass_through;
 mod planning;
 mod recheck;
+mod refusal;
 
 use super::App;
 use super::availability::Availability;
@@ -59,6 +60,8 @@ pub enum Modal {
     Interrupted(RunMenu),
     /// Everything known about one thing, and the filter for its lines.
     Detail(Subject, Scroll, String),
+    /// Like `Refused`, with keys for the runbooks that its advice names.
+    Advised(Box<refusal::AdvisedRefusal>, Scroll),
 }
 
 /// A scroll offset in lines; drawing clamps it to the content.
@@ -181,11 +184,12 @@ impl App {
                 form.look(&self.model, self.shown_at(now));
                 return self.filled(top, filled, now);
             }
-            Modal::Refused(it, _) if it.is_for_side_effects() && press.typed == Some('A') => {
+            modal if modal.is_refused_for_loss() && press.typed == Some('A') => {
                 return self.accept_loss(now);
             }
             Modal::Help(scroll)
             | Modal::Refused(_, scroll)
+            | Modal::Advised(_, scroll)
             | Modal::Run(_, scroll)
             | Modal::Detail(_, scroll, _) => {
                 let command = self.keymap.in_modal(press.chord);
@@ -342,6 +346,7 @@ impl App {
             Some(
                 Modal::Help(scroll)
                 | Modal::Refused(_, scroll)
+                | Modal::Advised(_, scroll)
                 | Modal::Run(_, scroll)
                 | Modal::Detail(_, scroll, _),
             ) => scroll.0 = scroll.0.min(scroll_limit),

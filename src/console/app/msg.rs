@@ -10,6 +10,7 @@ use crate::model::message::export::CopyFolder;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::refused::Refused;
 use crate::runs::offer::PlanOffer;
 use crate::runs::record::{Kept, Review, RunNews, RunRecord};
 use crokey::KeyCombination;
@@ -109,8 +110,10 @@ pub struct Awaited(pub(crate) Vec<SourceKind>);
 /// The answer to a request for a plan.
 #[derive(Debug, Clone)]
 pub struct Proposed {
-    pub(crate) ticket: Ticket,
-    pub(crate) answer: Box<Result<PlanOffer, Refusal>>,
+    #[doc(hidden)]
+    pub ticket: Ticket,
+    #[doc(hidden)]
+    pub answer: Box<Result<PlanOffer, Refused>>,
 }
 
 /// A key that was pressed.

@@ -210,8 +210,9 @@ impl App {
                     matches!(confirm.purpose, Purpose::Run)
                         && confirm.plan.action.base() == planned.base()
                 }
-                Some(Modal::Refused(refusal, _)) => refusal.action == planned.to_string(),
-                _ => false,
+                other => other
+                    .and_then(Modal::refusal)
+                    .is_some_and(|refusal| refusal.action == planned.to_string()),
             })
     }
 
@@ -222,7 +223,7 @@ impl App {
         };
         while matches!(
             self.modals.last(),
-            Some(Modal::Confirm(_) | Modal::Refused(..))
+            Some(Modal::Confirm(_) | Modal::Refused(..) | Modal::Advised(..))
         ) {
             self.modals.pop();
         }

@@ -69,9 +69,6 @@ impl Rmqtop {
     }
 }
 
-/// A sentence in a table, which is worded once its cluster is known.
-pub type Advice = fn(&Aim) -> String;
-
 /// The options that choose a cluster, each after a space. They hold no password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Aim(pub String);

@@ -11,6 +11,8 @@ pub use fault::{Object, Reason, between};
 pub use given_log::{GivenLog, NotALog};
 pub(crate) use tally::Tally;
 
+pub use words::Redeclaration;
+
 use super::Model;
 use super::broker::QueueFigures;
 use super::client::ConnectionRow;

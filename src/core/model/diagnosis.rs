@@ -16,12 +16,10 @@ use super::Model;
 use super::inventory::HostEntry;
 use super::log::Program;
 use super::moment::Moment;
-use super::node::NodeState;
 use super::observation::SourceKind;
 use super::source::start_report::Inspection;
 use super::start::StartFault;
 use super::text::Shown;
-use crate::model::aim::Rmqtop;
 
 /// Why a program does not start.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,10 +84,10 @@ impl Diagnosis {
 /// One program on one host.
 #[derive(Debug, Clone, Copy)]
 pub struct Startup<'m> {
-    model: &'m Model,
-    host: &'m HostEntry,
-    program: Program,
-    now: Moment,
+    pub model: &'m Model,
+    pub host: &'m HostEntry,
+    pub program: Program,
+    pub now: Moment,
 }
 
 impl Model {
@@ -152,58 +150,7 @@ impl<'m> Startup<'m> {
         current.max_by_key(|(at, _)| *at).map(|(_, it)| it)
     }
 
-    /// The runbook that starts it, as typed after `run`.
-    pub(crate) fn start_command(self) -> String {
-        let node = self.host.node.as_ref();
-        let Some(node) = node.filter(|_| self.program == Program::Broker) else {
-            return format!("service {} {} start", self.host.name, self.program);
-        };
-        let nodes = self.model.nodes(self.now);
-        let is_off = |state| matches!(state, NodeState::Down | NodeState::Restarting);
-        if nodes.len() > 1 && nodes.iter().all(|it| is_off(it.state)) {
-            "start-cluster".to_owned()
-        } else if self.model.node(node, self.now).state == NodeState::AppStopped {
-            format!("start-app {node}")
-        } else {
-            format!("start-node {node}")
-        }
-    }
-
-    /// The repair and what follows it, as the words after `next: `.
-    pub fn advice(self, diagnosis: &Diagnosis) -> String {
-        let node = self.host.node.as_ref().map_or("", |it| it.as_str());
-        let (host, start) = (&self.host.name, self.start_command());
-        match &diagnosis.repair {
-            Repair::Manual(step) if self.model.takes_commands(self.host) => {
-                format!("on {host}, {step}; then {}", self.model.aim.run(start))
-            }
-            Repair::Manual(step) => {
-                let start = self.host.services.ordering(self.service(), "start");
-                format!("on {host}, {step}; then {start} there")
-            }
-            Repair::Rejoin => {
-                format!(
-                    "{}, if the running members have the cluster's data; its queue replicas are lost. If they \
-                     started blank, keep its data: it may be the only copy",
-                    self.model.aim.run(format!("rejoin {node}"))
-                )
-            }
-            Repair::AlignCookie => format!(
-                "{}, then {}, which gives it the cookie of the others",
-                self.model.aim.run(format!("stop-node {node}")),
-                self.model.aim.run(format!("cookie-align {node}"))
-            ),
-            Repair::ReplaceReplicas => self.model.aim.run(format!("replica-repair {node}")),
-            Repair::Wait => format!(
-                "wait for the other members; if one never comes, {} says how to go on without \
-                 it",
-                self.model.aim.quoted(Rmqtop::Check)
-            ),
-            Repair::Start => self.model.aim.run(start),
-        }
-    }
-
-    fn service(self) -> &'m super::name::ServiceName {
+    pub fn service(self) -> &'m super::name::ServiceName {
         let services = &self.host.services;
         match self.program {
             Program::Broker => &services.broker,

@@ -2,6 +2,8 @@
 
 use super::draft::{Check, Draft, Root, Rule, Severity, define_check};
 use super::symptoms::{log_hints, repeats};
+use crate::advice;
+use crate::findings::client_remedy;
 use crate::model::Model;
 use crate::model::client::{Ends, FEW, Route};
 use crate::model::client_errors::{ClientError, Object, Reason, between};
@@ -171,13 +173,13 @@ fn by_severity<'a>(
 
 fn add_error(known: &mut Draft, model: &Model, error: &ClientError, severity: Severity) {
     let line = format!("also, {} times: {}", error.count, error.describe());
-    let remedy = error.remedy(&model.aim);
+    let remedy = client_remedy::advice(error, &model.aim);
     let is_new = severity > Severity::Info
         && known
             .next_step()
-            .is_some_and(|step| step.to_string() != remedy);
+            .is_some_and(|step| step.words() != remedy.words());
     let line = if is_new {
-        format!("{line}; {remedy}")
+        format!("{line}; {}", remedy.words())
     } else {
         line
     };
@@ -298,14 +300,23 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
         .then(|| format!("their connections are named {}", some(&error.applications)));
     let lifetime = error.lifetime.filter(|_| rule == Rule::A7);
     let waiting = waiting(model, error, now).filter(|_| severity == Severity::Critical);
-    let (title, step) = idle_timeout(model, error).map_or_else(|| (error.describe(), error.remedy(&model.aim)), |(limit, hosts)| {
-        let (limit, hosts) = (age(limit), and(hosts));
-        (
-            format!("{} keeps being cut off by HAProxy's idle timeout of {limit}", error.who()),
-            format!("set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in haproxy.cfg on {hosts}, and reload \
-                HAProxy; or give the application a heartbeat below {limit}"),
-        )
-    });
+    let (title, step) = idle_timeout(model, error).map_or_else(
+        || (error.describe(), client_remedy::advice(error, &model.aim)),
+        |(limit, hosts)| {
+            let (limit, hosts) = (age(limit), and(hosts));
+            (
+                format!(
+                    "{} keeps being cut off by HAProxy's idle timeout of {limit}",
+                    error.who()
+                ),
+                advice!(
+                    "set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in \
+                     haproxy.cfg on {hosts}, and reload HAProxy; or give the application a \
+                     heartbeat below {limit}"
+                ),
+            )
+        },
+    );
     Draft::new(rule, severity, subject, title)
         .evidence([
             often,

@@ -2,7 +2,9 @@
 //! released `Finding`; nothing reads those back.
 
 use super::Remedy;
+use crate::advice;
 use crate::model::aim::Aim;
+use crate::runbook::advice::{Advice, AdvicePart, Suggestion};
 use std::fmt;
 
 /// Why something is wrong, what to do about it, or both.
@@ -26,9 +28,9 @@ pub enum Why {
 pub enum Step {
     /// A runbook with all its arguments, and the cluster to run it on.
     Run(Remedy, Aim),
-    Manual(String),
+    Manual(Advice),
     /// The sentence says for what, and what to do if that never comes.
-    Wait(String),
+    Wait(Advice),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,15 +103,27 @@ impl From<&str> for Cause {
     }
 }
 
+impl From<Step> for Advice {
+    fn from(step: Step) -> Self {
+        advice!("{}", step)
+    }
+}
+
+impl From<Advice> for Step {
+    fn from(advice: Advice) -> Self {
+        Self::Manual(advice)
+    }
+}
+
 impl From<String> for Step {
     fn from(words: String) -> Self {
-        Self::Manual(words)
+        Self::Manual(words.into())
     }
 }
 
 impl From<&str> for Step {
     fn from(words: &str) -> Self {
-        Self::Manual(words.to_owned())
+        Self::Manual(words.into())
     }
 }
 
@@ -128,7 +142,7 @@ impl fmt::Display for Cause {
         }
         let gap = if self.why.is_some() { "; " } else { "" };
         let mut step = self.step.iter();
-        step.try_for_each(|step| write!(f, "{gap}next: {step}"))
+        step.try_for_each(|step| write!(f, "{gap}next: {}", step.words()))
     }
 }
 
@@ -143,11 +157,26 @@ impl fmt::Display for Why {
     }
 }
 
-impl fmt::Display for Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Step {
+    pub fn words(&self) -> String {
+        self.words_into(&mut Vec::new())
+    }
+
+    /// What the key for a fix can plan. A wait has nothing, because its runbooks are for later.
+    pub fn runbooks(&self) -> &[Suggestion] {
         match self {
-            Self::Run(remedy, aim) => f.write_str(&aim.run(remedy)),
-            Self::Manual(words) | Self::Wait(words) => f.write_str(words),
+            Self::Run(remedy, _) => std::slice::from_ref(remedy.suggestion()),
+            Self::Manual(advice) => advice.runbooks(),
+            Self::Wait(_) => &[],
+        }
+    }
+}
+
+impl AdvicePart for Step {
+    fn words_into(&self, runbooks: &mut Vec<Suggestion>) -> String {
+        match self {
+            Self::Run(remedy, aim) => remedy.suggestion().clone().run(aim).words_into(runbooks),
+            Self::Manual(advice) | Self::Wait(advice) => advice.words_into(runbooks),
         }
     }
 }
@@ -157,7 +186,7 @@ impl fmt::Display for Evidence {
         match self {
             Self::Fact(words) => f.write_str(words),
             Self::NoCause(step) => Cause::not_known(step.clone()).fmt(f),
-            Self::Undo(step) => write!(f, "to undo: {step}"),
+            Self::Undo(step) => write!(f, "to undo: {}", step.words()),
         }
     }
 }

@@ -6,6 +6,7 @@ use super::draft::{Cause, Check, Draft, Remedy, Root, Rule, Severity, Step, defi
 use super::next::may_run;
 use super::next::on_member;
 use crate::action::Runbook;
+use crate::advice;
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType};
 use crate::model::collections::IntoTree;
@@ -17,6 +18,8 @@ use crate::model::queue::{Trouble, trouble};
 use crate::model::replicas::ReplicaState;
 use crate::model::subject::Subject;
 use crate::model::words::{and, count, some};
+use crate::runbook::advice::Advice;
+use crate::runbook::repairs;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -122,7 +125,7 @@ pub(super) fn explain(
     let Some(node) = idle.first() else {
         let member = rows.first().and_then(|it| it.online.first());
         return finding.causes(member.filter(|_| nodes.is_empty()).map(|node| {
-            Step::Wait(format!(
+            Step::Wait(advice!(
                 "wait for their leader election; if that never comes, {}",
                 on_member(model, Runbook::RestartApp, node)
             ))
@@ -145,29 +148,35 @@ pub(super) fn explain(
         // Its supervisor has given up, so waiting does not help.
         if *trouble == Trouble::Stopped("crashed") {
             let why = "the process of the queue crashed too often; its files are still there";
-            let step = format!("remove the cause that the log of {node} gives, and then {restart}");
+            let step = advice!(
+                "remove the cause that the log of {node} gives, and then {}",
+                restart
+            );
             return finding.causes([why]).step(step);
         }
-        return finding.step(Step::Wait(format!(
+        return finding.step(Step::Wait(advice!(
             "wait for {node} to start them again; if that never comes, remove the cause that \
-             its log gives, and {restart}"
+             its log gives, and {}",
+            restart
         )));
     };
     if *trouble == Trouble::Thin || !model.has_damaged_replicas(node, now) {
         return repair(finding, model, node, now);
     }
     let next = match row.online.first() {
-        Some(survivor) => model.rescue_on(survivor, node, now),
-        None => format!(
-            "copy the `quorum` folder in the data directory of {node}, and restore the queue's files \
-             from a backup"
+        Some(survivor) => repairs::of_lost_majority(model, survivor, node, now),
+        None => advice!(
+            "copy the `quorum` folder in the data directory of {node}, and restore the queue's \
+             files from a backup"
         ),
     };
     finding.causes([
         crashed(&and(&idle)),
-        Step::Manual(format!(
+        Step::Manual(advice!(
             "if the log of {node} blames its disk or its limits, correct that, and \
-             {restart}. If the files are damaged: {next}"
+             {}. If the files are damaged: {}",
+            restart,
+            next
         ))
         .into(),
     ])
@@ -191,12 +200,13 @@ fn has_just_started(model: &Model, node: &NodeName, now: Moment) -> bool {
 fn repair(finding: Draft, model: &Model, node: &NodeName, now: Moment) -> Draft {
     if !model.has_damaged_replicas(node, now) {
         let then = if may_run(model, Runbook::ReplicaRepair, Some(node)) {
-            on_member(model, Runbook::ReplicaRepair, node).to_string()
+            Advice::from(on_member(model, Runbook::ReplicaRepair, node))
         } else {
-            "look in its log for `State machine … terminating`, which says why".to_owned()
+            "look in its log for `State machine … terminating`, which says why".into()
         };
-        return finding.step(Step::Wait(format!(
-            "wait for the replicas on {node} to show as online; if that never comes, {then}"
+        return finding.step(Step::Wait(advice!(
+            "wait for the replicas on {node} to show as online; if that never comes, {}",
+            then
         )));
     }
     offer(finding.causes([crashed(node.as_str())]), model, node)
@@ -217,6 +227,6 @@ fn offer(finding: Draft, model: &Model, node: &NodeName) -> Draft {
     if finding.subject == Subject::Node(node.clone()) {
         finding.answered_by(Remedy::for_subject(Runbook::ReplicaRepair))
     } else {
-        finding.answered_with(Runbook::ReplicaRepair, node.to_string())
+        finding.answered_by(Runbook::ReplicaRepair.on(node))
     }
 }

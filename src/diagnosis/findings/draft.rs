@@ -8,7 +8,6 @@ pub use super::rule::{Rule, Trait};
 pub(super) use super::{Check, Remedy, Severity};
 
 use super::Age;
-use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::client_errors::ClientError;
 use crate::model::diagnosis::{Diagnosis, Repair, Startup};
@@ -20,6 +19,7 @@ use crate::model::observation::FailureKind;
 use crate::model::stops::Activity;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use crate::runbook::repairs;
 use jiff::Timestamp;
 
 /// Something that is wrong. The fields without a comment are those of `Finding`.
@@ -278,18 +278,13 @@ impl Draft {
         self
     }
 
-    /// Offers a runbook with all its arguments.
-    pub(super) fn answered_with(self, runbook: Runbook, arguments: String) -> Self {
-        self.answered_by(Remedy::from(runbook).with(arguments))
-    }
-
     /// Puts the diagnosis before the other causes. It replaces their advice.
     pub(super) fn diagnosed(mut self, startup: Startup<'_>, diagnosis: &Diagnosis) -> Self {
         self.drop_steps();
         self.causes.insert(0, diagnosis.sentence.clone().into());
         let step = match diagnosis.repair {
-            Repair::Manual(_) => Some(Step::Manual(startup.advice(diagnosis))),
-            Repair::Wait => Some(Step::Wait(startup.advice(diagnosis))),
+            Repair::Manual(_) => Some(Step::Manual(repairs::of_start(startup, diagnosis))),
+            Repair::Wait => Some(Step::Wait(repairs::of_start(startup, diagnosis))),
             Repair::Rejoin | Repair::AlignCookie | Repair::ReplaceReplicas | Repair::Start => None,
         };
         let said = diagnosis.evidence.as_ref().filter(|_| !diagnosis.is_quoted);

@@ -1,10 +1,10 @@
 //! Names the application that holds an exhausted resource, with its trend, and says how to contain it. A higher limit would only
 //! feed a leak. Used by the findings about limits and descriptors.
 
-use super::draft::{Cause, Draft, Remedy, Severity};
+use super::draft::{Cause, Draft, Severity};
 use super::next::on_cluster;
 use crate::action::Runbook;
-use crate::invocation::quoted;
+use crate::advice;
 use crate::model::Model;
 use crate::model::applications::ApplicationName;
 use crate::model::client::ConnectionRow;
@@ -20,6 +20,7 @@ use crate::model::name::VhostName;
 use crate::model::observation::SourceKind;
 use crate::model::text::Shown;
 use crate::model::words::count;
+use crate::runbook::advice::{Advice, Suggestion};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -145,7 +146,6 @@ pub(super) fn on_node<'a>(model: &'a Model, node: &NodeName, now: Moment) -> Opt
 impl Holder<'_> {
     /// How to contain it, if it leaks. A cap counts all connections of a user, so it leaves room for the user's others.
     pub(super) fn capping(&self, model: &Model, limit: u64) -> Option<Cause> {
-        let user = quoted(self.user.as_str());
         let rows = model
             .connections
             .last()
@@ -178,13 +178,11 @@ impl Holder<'_> {
                 .iter()
                 .filter(|row| !vhosts.contains(&row.vhost))
                 .count();
-        let step = |runbook: Runbook, arguments: String| {
-            on_cluster(model, Remedy::from(runbook).with(arguments))
-        };
-        Some(cause.then(format!(
+        let step = |command: Suggestion| on_cluster(model, command.assignment("user", &self.user));
+        Some(cause.then(advice!(
             "cap its user with {}, then free the connections with {}; after that, {repair}",
-            step(Runbook::ConnectionLimit, format!("{cap} --user={user}")),
-            step(Runbook::ConnectionClose, format!("--user={user}"))
+            step(Runbook::ConnectionLimit.command().word(cap)),
+            step(Runbook::ConnectionClose.command())
         )))
     }
 }
@@ -258,18 +256,16 @@ pub(super) fn of_channels(
         .map(|millis| format!(", gathered within {}", age(Duration::from_millis(millis))))
         .unwrap_or_default();
     if let Some(row) = fullest {
-        let close = on_cluster(
-            model,
-            Remedy::from(Runbook::ConnectionClose).with(quoted(row.name.as_str())),
-        );
+        let close = on_cluster(model, Runbook::ConnectionClose.command().word(&row.name));
         finding.causes = vec![
             Cause::suspected(
                 format!("{name} leaks channels"),
                 "it uses them all; then raise the limit",
             )
-            .then(format!(
-                "restart it, and make it reuse or close its channels; until then, {close} frees \
-                 them"
+            .then(advice!(
+                "restart it, and make it reuse or close its channels; until then, {} frees \
+                 them",
+                close
             )),
         ];
     }
@@ -333,7 +329,7 @@ pub(super) fn of_queues(
             format!("an application leaks queues named {pattern}"),
             "they are all needed; then raise `max-queues`",
         );
-        finding.causes = vec![cause.then(format!(
+        finding.causes = vec![cause.then(advice!(
             "make their application delete or reuse its queues, or set `expires` in a policy{}",
             delete.unwrap_or_default()
         ))];
@@ -344,14 +340,13 @@ pub(super) fn of_queues(
     )])
 }
 
-fn deletion(model: &Model, vhost: &VhostName, regex: &str) -> String {
-    let arguments = format!(
-        "--pattern {} --vhost {} --if-unused",
-        quoted(regex),
-        quoted(vhost.0.raw())
-    );
-    format!(
+fn deletion(model: &Model, vhost: &VhostName, regex: &str) -> Advice {
+    let chosen = Runbook::QueueDelete
+        .command()
+        .option("pattern", regex)
+        .option("vhost", vhost.0.raw());
+    advice!(
         "; if nobody needs the others, {}",
-        on_cluster(model, Remedy::from(Runbook::QueueDelete).with(arguments))
+        on_cluster(model, chosen.flag("if-unused"))
     )
 }

@@ -3,7 +3,7 @@
 use super::draft::{Check, Draft, Rule, Severity, Step, define_check};
 use super::next;
 use crate::action::Runbook;
-use crate::invocation::quoted;
+use crate::advice;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::broker::QueueRow;
@@ -52,25 +52,31 @@ fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Draft {
     } else {
         "is unfinished"
     };
-    let again = model.aim.run(format!(
-        "quorum-migrate --vhost {} --ready-only",
-        quoted(vhost.0.as_str())
-    ));
+    let again = Runbook::QuorumMigrate
+        .command()
+        .option("vhost", vhost.0.as_str())
+        .flag("ready-only")
+        .run(&model.aim);
     let next = match markers.last() {
-        Some(Marker { run, .. }) => Step::Manual(format!(
-            "unless that run is still in progress, {}; if it was abandoned, {again}",
-            model.aim.quoted(Rmqtop::resume(run))
+        Some(Marker { run, .. }) => Step::Manual(advice!(
+            "unless that run is still in progress, {}; if it was abandoned, {}",
+            model.aim.quoted(Rmqtop::resume(run)),
+            again
         )),
-        None => Step::Manual(format!(
+        None => Step::Manual(advice!(
             "`rmqtop runs --hosts` lists the run, and {} finishes it; if it was abandoned, \
-             {again}",
-            model.aim.quoted(Rmqtop::resume("RUN"))
+             {}",
+            model.aim.quoted(Rmqtop::resume("RUN")),
+            again
         )),
     };
     let next = if next::may_run(model, Runbook::QuorumMigrate, None) {
         next
     } else {
-        Step::Manual(format!("have the operator who began it finish it: {next}"))
+        Step::Manual(advice!(
+            "have the operator who began it finish it: {}",
+            next
+        ))
     };
     let title = format!("a migration in vhost {vhost} {effect}");
     let holding = (!held.is_empty()).then(|| format!("messages may wait in {}", some(held)));

@@ -13,6 +13,7 @@ pub(super) use front::{order, service_runbook};
 
 use super::draft::{Draft, Rule, Severity, Step, Trait};
 use crate::action::Runbook;
+use crate::advice;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::moment::Moment;
@@ -70,14 +71,15 @@ fn of_rule(model: &Model, rule: Rule) -> Option<Step> {
              directions); then {}",
             model.aim.quoted(Rmqtop::Check)
         )),
-        Rule::N3 => Step::Wait(format!(
+        Rule::N3 => Step::Wait(advice!(
             "wait for the other side to report it too; if that never comes, {}",
             match on_cluster(model, Runbook::RecoverPartition) {
-                Step::Run(..) => format!(
+                Step::Run(..) => advice!(
                     "choose a member of the side to keep for {}",
-                    model
-                        .aim
-                        .quoted(Rmqtop::plan("recover-partition --trust NODE"))
+                    Runbook::RecoverPartition
+                        .command()
+                        .left_open("--trust NODE")
+                        .plan(&model.aim)
                 ),
                 Step::Manual(step) | Step::Wait(step) => step,
             }
@@ -87,19 +89,20 @@ fn of_rule(model: &Model, rule: Rule) -> Option<Step> {
              that `ssh` shows here; only if they match, remove the old key with `ssh-keygen -R HOST` and \
              log in once",
         ),
-        Rule::S11 => Step::Manual(format!(
+        Rule::S11 => Step::Manual(advice!(
             "{} shows who holds them: stop that application, or {}; a node's own limit is \
              `connection_max` in rabbitmq.conf",
             model.aim.quoted(Rmqtop::Connections),
             match on_cluster(model, Runbook::ConnectionLimit) {
-                Step::Run(..) => format!(
+                Step::Run(..) => advice!(
                     "raise the limit with {}",
-                    model
-                        .aim
-                        .quoted(Rmqtop::plan("connection-limit N --vhost VHOST"))
+                    Runbook::ConnectionLimit
+                        .command()
+                        .placeholder("N")
+                        .left_open("--vhost VHOST")
+                        .plan(&model.aim)
                 ),
-                Step::Manual(_) | Step::Wait(_) =>
-                    "have an administrator raise the limit".to_owned(),
+                Step::Manual(_) | Step::Wait(_) => "have an administrator raise the limit".into(),
             }
         )),
         _ => return None,

@@ -3,6 +3,7 @@
 
 use crate::action::Runbook;
 use crate::model::subject::Subject;
+use crate::runbook::advice::Suggestion;
 use serde::{Serialize, Serializer};
 use std::fmt;
 
@@ -12,7 +13,7 @@ use std::fmt;
 pub struct Remedy {
     /// The runbook.
     pub runbook: Runbook,
-    arguments: String,
+    command: Suggestion,
     takes_subject: bool,
     /// Whether it kills a member that hangs.
     pub(super) kills: bool,
@@ -37,23 +38,24 @@ impl Remedy {
         runbook: Runbook,
         answers: impl IntoIterator<Item = (&'static str, &'a str)>,
     ) -> Self {
-        let action = runbook.with(answers);
-        let line = action.as_ref().map(ToString::to_string).unwrap_or_default();
-        let arguments = line.split_once(' ').map_or("", |(_, arguments)| arguments);
+        let command = Suggestion::answering(runbook, answers);
         Self {
-            answers: action.map(|it| it.answers()).unwrap_or_default(),
-            ..Self::from(runbook).with(arguments)
+            answers: command
+                .action()
+                .map(|action| action.answers())
+                .unwrap_or_default(),
+            ..command.into()
         }
+    }
+
+    /// What a key for it plans.
+    #[doc(hidden)]
+    pub fn suggestion(&self) -> &Suggestion {
+        &self.command
     }
 
     pub(super) const fn takes_subject(&self) -> bool {
         self.takes_subject
-    }
-
-    /// Sets the arguments, as typed on the command line.
-    pub(super) fn with(self, arguments: impl Into<String>) -> Self {
-        let arguments = arguments.into();
-        Self { arguments, ..self }
     }
 
     /// Says how a user who cannot run it gets the same done.
@@ -66,31 +68,34 @@ impl Remedy {
     pub(super) fn kill() -> Self {
         Self {
             kills: true,
-            ..Self::for_subject(Runbook::StopNode).with("--kill")
+            takes_subject: true,
+            ..Runbook::StopNode.command().flag("kill").into()
         }
     }
 
     /// The same for a finding about `subject`, with all that is typed after `plan` or `run`.
     pub(super) fn on(&self, subject: &Subject) -> Self {
-        let arguments = match (self.takes_subject, self.arguments.as_str()) {
-            (false, own) => own.to_owned(),
-            (true, "") => subject.name(),
-            (true, own) => format!("{own} {}", subject.name()),
-        };
-        Self {
-            arguments,
-            takes_subject: false,
-            ..self.clone()
+        let mut remedy = self.clone();
+        if std::mem::take(&mut remedy.takes_subject) {
+            remedy.command = remedy.command.word(subject.name());
         }
+        remedy
     }
 }
 
 /// A runbook that needs nothing but its own arguments.
 impl From<Runbook> for Remedy {
     fn from(runbook: Runbook) -> Self {
+        runbook.command().into()
+    }
+}
+
+#[doc(hidden)]
+impl From<Suggestion> for Remedy {
+    fn from(command: Suggestion) -> Self {
         Self {
-            runbook,
-            arguments: String::new(),
+            runbook: command.runbook,
+            command,
             takes_subject: false,
             kills: false,
             by_hand: None,
@@ -101,10 +106,7 @@ impl From<Runbook> for Remedy {
 
 impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.arguments.as_str() {
-            "" => write!(f, "{}", self.runbook),
-            arguments => write!(f, "{} {arguments}", self.runbook),
-        }
+        write!(f, "{}{}", self.runbook, self.command.arguments())
     }
 }
 

@@ -127,7 +127,7 @@ fn of_coordinator(model: &Model, report: &StreamReport, members: &[&NodeName]) -
         return vec![
             draft
                 .evidence([some(orphans)])
-                .step(Step::Manual(step.to_owned())),
+                .step(Step::Manual(step.into())),
         ];
     }
     let stranger = |node: &NodeName| {

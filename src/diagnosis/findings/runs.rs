@@ -4,6 +4,7 @@
 use super::draft::{Cause, Check, Draft, Root, Rule, Severity, Trait, Why, define_check};
 use super::next::on_member;
 use crate::action::Runbook;
+use crate::advice;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::alarm::AlarmLimit;
@@ -243,10 +244,18 @@ fn changed_limit(model: &Model, run: &RunFact, now: Moment) -> Option<Draft> {
     let has_lasted =
         i128::from(stats.uptime_ms?) > now.wall.duration_since(run.last_event).as_millis();
     (has_lasted && usual.abs_diff(own) > own / 20).then(|| {
-        let title = format!("{} set {limit} on {node} {}; the other members have another limit", run.who, ago(run.last_event, now));
+        let title = format!(
+            "{} set {limit} on {node} {}; the other members have another limit",
+            run.who,
+            ago(run.last_event, now)
+        );
         Draft::new(Rule::R3, Severity::Info, Subject::Node(node.clone()), title)
             .causes([format!("alarm-relief (run {})", run.id)])
-            .step(format!("`rabbitmqctl -n {node} {command} {usual}` gives it theirs; {} restores its configured one", on_member(model, Runbook::RestartNode, node)))
+            .step(advice!(
+                "`rabbitmqctl -n {node} {command} {usual}` gives it theirs; {} restores its \
+                 configured one",
+                on_member(model, Runbook::RestartNode, node)
+            ))
     })
 }
 
@@ -275,8 +284,9 @@ fn kept_policy(model: &Model, run: &RunFact, now: Moment) -> Option<Draft> {
         run.id
     ));
     Some(
-        Draft::new(Rule::Q21, Severity::Warning, subject, title).causes([cause.then(format!(
-            "change any policy of the vhost {vhost} with policy-set"
+        Draft::new(Rule::Q21, Severity::Warning, subject, title).causes([cause.then(advice!(
+            "change any policy of the vhost {vhost} with {}",
+            Runbook::PolicySet.named()
         ))]),
     )
 }

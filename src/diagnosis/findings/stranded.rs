@@ -4,6 +4,7 @@
 use super::draft::{Cause, Check, Draft, Remedy, Rule, Severity, Step, define_check};
 use super::next::on_cluster;
 use crate::action::Runbook;
+use crate::advice;
 use crate::model::Model;
 use crate::model::broker::QueueRow;
 use crate::model::collections::IntoTree;
@@ -80,12 +81,12 @@ fn revive(model: &Model, gone: &[&NodeName], now: Moment) -> Vec<Cause> {
     let version = model.capability(now).version;
     let old = version.filter(|it| it.is_release() && !it.has(Feature::ForcedQuorum));
     let Some((version, node)) = old.zip(gone.first()) else {
-        let step = Step::Manual(format!(
+        let step = Step::Manual(advice!(
             "{}, once you are sure that those hosts stay off; the \
              queues continue from their surviving replicas, perhaps without the newest messages",
             on_cluster(
                 model,
-                Remedy::from(Runbook::RecoverLostNode).with("--fenced")
+                Runbook::RecoverLostNode.command().left_open("--fenced")
             )
         ));
         return vec![step.into()];
@@ -93,29 +94,25 @@ fn revive(model: &Model, gone: &[&NodeName], now: Moment) -> Vec<Cause> {
     let why = format!(
         "the surviving replicas keep their messages, but RabbitMQ {version} cannot force a majority"
     );
-    let step = Step::Manual(format!(
+    let step = Step::Manual(advice!(
         "bring back the host of {node}, or install an empty one under that name; then {} \
          restores the majority. Add a second host only when the queues work",
-        on_cluster(model, Remedy::from(Runbook::Rejoin).with(node.as_str()))
+        on_cluster(model, Runbook::Rejoin.on(node))
     ));
     vec![why.into(), step.into()]
 }
 
 /// The command for some queues of the first one's virtual host.
 fn free(model: &Model, first: &QueueRow, rows: &[&QueueRow]) -> Step {
-    let word = |text: &str| format!("'{}'", text.replace('\'', "'\\''"));
     let beside = rows
         .iter()
         .filter(|row| row.vhost == first.vhost)
         .take(DELETED_AT_ONCE);
-    let names: Vec<String> = beside.map(|row| word(row.name.0.as_str())).collect();
-    let arguments = format!(
-        "--vhost={} {}",
-        word(first.vhost.0.as_str()),
-        names.join(" ")
-    );
-    let delete = Remedy::from(Runbook::QueueDelete).with(arguments);
-    Step::Manual(format!(
+    let command = Runbook::QueueDelete
+        .command()
+        .assignment("vhost", &first.vhost.0);
+    let delete = Remedy::from(command.words(beside.map(|row| &row.name.0)));
+    Step::Manual(advice!(
         "{} lets clients declare them again; their messages stay on the lost disks",
         on_cluster(
             model,

@@ -115,7 +115,7 @@ fn merge(model: &Model, found: &mut Vec<Draft>, rule: Rule) {
                 .next_step()
                 .filter(|step| Some(*step) != first.next_step())
             {
-                Some(step) => format!("also: {}; for that: {step}", other.title),
+                Some(step) => format!("also: {}; for that: {}", other.title, step.words()),
                 None => format!("also: {}", other.title),
             }
         })

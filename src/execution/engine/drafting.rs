@@ -2,6 +2,8 @@
 
 use super::Engine;
 use crate::action::Action;
+use crate::action::Runbook;
+use crate::advice;
 use crate::clock;
 use crate::executor::record::RunRecord;
 use crate::model::Model;
@@ -11,8 +13,8 @@ use crate::runbook;
 use crate::runbook::draft::Draft;
 use crate::runbook::effect::Effect;
 use crate::runbook::fence::Attestation;
-use crate::runbook::plan::Refusal;
 use crate::runbook::question::Needs;
+use crate::runbook::refused::Refused;
 use crate::runbook::undo::{UndoArguments, WayBack};
 use tokio::time::Instant;
 
@@ -31,19 +33,19 @@ pub(super) enum NoWayBack {
 }
 
 impl NoWayBack {
-    fn refusal(&self, asked: &Action) -> Refusal {
-        Refusal {
+    fn refusal(&self, asked: &Action) -> Refused {
+        Refused {
             action: asked.to_string(),
             reason: self.to_string(),
             preflight: Vec::new(),
-            instead: Some("`rmqtop runs` shows what each run did".to_owned()),
+            instead: Some("`rmqtop runs` shows what each run did".into()),
             may_pass: false,
         }
     }
 }
 
 impl Engine {
-    fn way_back<'r>(&self, record: &'r RunRecord, asked: &Action) -> Result<WayBack<'r>, Refusal> {
+    fn way_back<'r>(&self, record: &'r RunRecord, asked: &Action) -> Result<WayBack<'r>, Refused> {
         let RunRecord { run, plan, .. } = record;
         // The opposite of what never happened to a member would be a new disruption.
         let has_happened = plan.action.node().is_none() || record.has_way_back();
@@ -53,8 +55,15 @@ impl Engine {
         found.ok_or_else(|| {
             let mut refusal = NoWayBack::Irreversible(plan.action.runbook()).refusal(asked);
             if !plan.definitions.is_empty() {
-                let restore = self.fleet.aim.run(format!("definitions-restore {run}"));
-                refusal.instead = Some(format!("{restore} puts all definitions back as they were before it, and deletes none that came since"));
+                let restore = Runbook::DefinitionsRestore
+                    .command()
+                    .word(run)
+                    .run(&self.fleet.aim);
+                refusal.instead = Some(advice!(
+                    "{} puts all definitions back as they were before it, and deletes none that \
+                     came since",
+                    restore
+                ));
             }
             refusal
         })
@@ -88,7 +97,7 @@ impl Engine {
         attested: Attestation,
         begun: Instant,
         input: &super::InputFile,
-    ) -> Result<(Draft, Model), Refusal> {
+    ) -> Result<(Draft, Model), Refused> {
         let undone = match UndoArguments::from_action(asked).and_then(|arguments| arguments.run) {
             Some(run) => Some(
                 Box::pin(self.past_run(&run))

@@ -7,7 +7,8 @@ use crate::model::Model;
 use crate::model::name::HostName;
 use crate::model::sudo::Sudoer;
 use crate::runbook::checks::{HOST_ACCESS, HOSTS_LOCKED};
-use crate::runbook::plan::{Plan, Refusal, Verdict};
+use crate::runbook::plan::{Plan, Verdict};
+use crate::runbook::refused::Refused;
 use crate::runbook::rights::watch_only;
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns a refusal if the configuration allows no local lock.
-    pub(super) async fn check_lock(&self, plan: &mut Plan, model: &Model) -> Result<(), Refusal> {
+    pub(super) async fn check_lock(&self, plan: &mut Plan, model: &Model) -> Result<(), Refused> {
         // All requests go to one member.
         let request = plan.steps.iter().find(|it| it.change.is_some());
         let Some(step) = request.filter(|_| {
@@ -35,7 +36,7 @@ impl Engine {
             let answer = watch_only();
             let reason = answer.words();
             let check = HOST_ACCESS.came_to(Verdict::Failed, answer.evidence);
-            return Err(Refusal {
+            return Err(Refused {
                 action: plan.action.to_string(),
                 reason,
                 preflight: plan.preflight.iter().cloned().chain([check]).collect(),

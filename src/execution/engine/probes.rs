@@ -4,6 +4,8 @@
 
 use super::Engine;
 use crate::action::Action;
+use crate::action::Runbook;
+use crate::advice;
 use crate::invocation::haproxy::{AdminChannel, SetServer, ShutSessions};
 use crate::invocation::{Change, Read};
 use crate::model::collections::IntoTree;
@@ -12,8 +14,10 @@ use crate::model::text::Shown;
 use crate::model::vip::takeover::Failing;
 use crate::remote::knock::Answered;
 use crate::remote::outcome::Output;
+use crate::runbook::advice::Advice;
 use crate::runbook::checks::{CLIENTS_ARRIVE, Check, PROGRAMS, RIGHTS, SOCKETS};
-use crate::runbook::plan::{Plan, Refusal, Verdict};
+use crate::runbook::plan::{Plan, Verdict};
+use crate::runbook::refused::Refused;
 use crate::runbook::rights::programs_of;
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,7 +42,12 @@ impl Probed {
     /// # Errors
     ///
     /// Returns a refusal if anything was refused.
-    fn note(self, plan: &mut Plan, check: &Check, instead: &str) -> Result<(), Refusal> {
+    fn note(
+        self,
+        plan: &mut Plan,
+        check: &Check,
+        instead: impl Into<Advice>,
+    ) -> Result<(), Refused> {
         if self.allowed.is_empty() && self.refused.is_empty() {
             return Ok(());
         }
@@ -51,12 +60,12 @@ impl Probed {
         plan.preflight.push(check.came_to(verdict, evidence));
         match self.refused.into_iter().next() {
             None => Ok(()),
-            Some(reason) => Err(Refusal {
+            Some(reason) => Err(Refused {
                 action: plan.action.to_string(),
                 reason,
                 preflight: plan.preflight.clone(),
                 may_pass: false,
-                instead: Some(instead.to_owned()),
+                instead: Some(instead.into()),
             }),
         }
     }
@@ -65,7 +74,7 @@ impl Probed {
 impl Engine {
     /// Refuses a plan if a host lacks a program that it runs. A host that does not answer refuses nothing:
     /// other checks report that.
-    pub(super) async fn check_programs(&self, plan: &mut Plan) -> Result<(), Refusal> {
+    pub(super) async fn check_programs(&self, plan: &mut Plan) -> Result<(), Refused> {
         let asked = self.links.iter().map(|(name, link)| {
             let of = self
                 .cluster
@@ -105,7 +114,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns a refusal if a host would not.
-    pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refusal> {
+    pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refused> {
         // For requests alone, `check_lock` decides.
         if !plan.action.requirements().runs_commands() {
             return Ok(());
@@ -144,7 +153,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns a refusal if the VIP does not answer, or is reached through SSH.
-    pub(super) async fn check_clients(&self, plan: &mut Plan) -> Result<(), Refusal> {
+    pub(super) async fn check_clients(&self, plan: &mut Plan) -> Result<(), Refused> {
         let Some(at) = plan.drill.as_ref().map(|drill| drill.at) else {
             return Ok(());
         };
@@ -156,8 +165,11 @@ impl Engine {
                 "{at} is reached only through SSH (`via_ssh`), so what clients notice cannot be \
                  measured from here"
             ));
-            let instead = "run it without `via_ssh` on a machine that reaches the VIP as clients do; \
-                           `vip-move` works from here";
+            let instead = advice!(
+                "run it without `via_ssh` on a machine that reaches the VIP as clients do; `{}` \
+                 works from here",
+                Runbook::VipMove.command()
+            );
             return probed.note(plan, &CLIENTS_ARRIVE, instead);
         }
         let knock = |answered| timeout(CLIENT_LIMIT, self.knock.knock(at, answered));

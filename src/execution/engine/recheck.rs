@@ -6,7 +6,7 @@ use crate::action::Action;
 use crate::model::name::RunId;
 use crate::runbook::difference::{self, Difference};
 use crate::runbook::fence::Attestation;
-use crate::runbook::plan::Refusal;
+use crate::runbook::refused::Refused;
 use crate::runbook::{self, fingerprint};
 use crate::runs::offer::{Origin, PlanOffer, PlanRequest, Resumption};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ impl Engine {
         &self,
         action: &Action,
         attested: Attestation,
-    ) -> Result<PlanOffer, Refusal> {
+    ) -> Result<PlanOffer, Refused> {
         runbook::refuse_blank(action)?;
         let request = PlanRequest {
             action: action.clone(),
@@ -30,7 +30,7 @@ impl Engine {
     }
 
     /// Reviews `run` for a prompt.
-    pub async fn offer_rest(&self, run: &RunId) -> Result<PlanOffer, Refusal> {
+    pub async fn offer_rest(&self, run: &RunId) -> Result<PlanOffer, Refused> {
         Ok(Box::pin(self.resumption(run)).await?.into())
     }
 
@@ -39,36 +39,24 @@ impl Engine {
     /// # Errors
     ///
     /// If it would be refused now. `confirmed` can be checked again later.
-    pub async fn recheck(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refusal> {
+    pub async fn recheck(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refused> {
         match &confirmed.origin {
             Origin::Resumption(was) => Box::pin(self.review_again(was)).await,
             Origin::Request(_) | Origin::Caller => Box::pin(self.plan_again(confirmed)).await,
         }
     }
 
-    async fn plan_again(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refusal> {
+    async fn plan_again(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refused> {
         let Origin::Request(request) = &confirmed.origin else {
             return Ok(confirmed.clone());
         };
-        let was = &confirmed.proposal;
-        let mut proposal = self.plan_patiently(request).await?;
-        let mut differences = difference::between(was, &proposal);
-        differences.extend(self.cluster_changes(
-            &was.plan.action,
-            &was.plan.basis,
-            &proposal.plan.basis,
-        ));
-        if differences.is_empty() {
-            proposal.plan = difference::reconcile(was.plan.clone(), proposal.plan);
-        }
-        Ok(PlanOffer {
-            proposal,
-            origin: confirmed.origin.clone(),
-            differences,
-        })
+        let was = &confirmed.proposal.plan;
+        let fresh = self.plan_patiently(request).await?;
+        let changes = self.cluster_changes(&was.action, &was.basis, &fresh.plan.basis);
+        Ok(confirmed.renewed(fresh, changes))
     }
 
-    async fn review_again(&self, was: &Resumption) -> Result<PlanOffer, Refusal> {
+    async fn review_again(&self, was: &Resumption) -> Result<PlanOffer, Refused> {
         let record = &was.review.record;
         let is = self.resumption(&record.run).await?;
         let mut differences = Vec::new();
@@ -86,15 +74,15 @@ impl Engine {
                 is: is.first,
             });
         }
-        differences.extend(self.cluster_changes(&record.plan.action, &was.basis, &is.basis));
+        let changes = self.cluster_changes(&record.plan.action, &was.basis, &is.basis);
+        differences.extend(changes.into_iter().map(Difference::Cluster));
         Ok(PlanOffer {
             differences,
             ..is.into()
         })
     }
 
-    fn cluster_changes(&self, action: &Action, was: &[String], is: &[String]) -> Vec<Difference> {
-        let lines = fingerprint::changes(action, &self.cluster.inventory, was, is);
-        lines.into_iter().map(Difference::Cluster).collect()
+    fn cluster_changes(&self, action: &Action, was: &[String], is: &[String]) -> Vec<String> {
+        fingerprint::changes(action, &self.cluster.inventory, was, is)
     }
 }

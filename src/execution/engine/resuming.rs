@@ -1,6 +1,8 @@
 //! Reviews an interrupted run: which of its steps remain, and what they would do on today's cluster. Changes nothing.
 
 use super::{Engine, PAUSE, local_files, unfinished};
+use crate::action::Runbook;
+use crate::advice;
 use crate::clock;
 use crate::executor::record::{Review, RunRecord};
 use crate::executor::resume;
@@ -10,8 +12,10 @@ use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::runbook::draft::Draft;
 use crate::runbook::loss::Consent;
-use crate::runbook::plan::{Plan, Refusal, Verdict};
+use crate::runbook::plan::{Plan, Verdict};
+use crate::runbook::refused::Refused;
 use crate::runbook::remainder::{self, Method, Remainder};
+use crate::runbook::side_effects::is_refused_for_loss;
 use crate::runbook::{self, departure, fingerprint};
 use crate::runs::offer::{PlanRequest, Resumption};
 use tokio::time::{Instant, sleep};
@@ -20,23 +24,8 @@ use tokio::time::{Instant, sleep};
 type Outlook = (Draft, Model, Moment);
 
 impl Engine {
-    /// Determines the remaining steps of `run` from fresh observations of the cluster. Nothing is
-    /// sent.
-    ///
-    /// # Errors
-    ///
-    /// If it cannot be resumed here and now, or would lose more than its plan has named.
-    pub async fn review(&self, run: &RunId) -> Result<Review, Refusal> {
-        let resumption = Box::pin(self.resumption(run)).await?;
-        if resumption.new_losses.is_empty() {
-            return Ok(resumption.review);
-        }
-        let action = resumption.journal.plan.action.to_string();
-        Err(self.not_resumable(action, resumption.new_loss_words()))
-    }
-
     /// Like `review`, with the new losses, and with what a later review is compared with.
-    pub(crate) async fn resumption(&self, run: &RunId) -> Result<Resumption, Refusal> {
+    pub(crate) async fn resumption(&self, run: &RunId) -> Result<Resumption, Refused> {
         let journal = self.open_run(run).await?;
         let model = self.look_at(&journal).await;
         let now = clock::now();
@@ -83,12 +72,14 @@ impl Engine {
         &self,
         plan: &Plan,
         remainder: &Remainder,
-    ) -> Result<Option<(bool, Outlook)>, Refusal> {
+    ) -> Result<Option<(bool, Outlook)>, Refused> {
         if remainder.only_restores() {
             return Ok(None);
         }
         let mut outlook = self.outlook(plan, remainder, plan.consent()).await;
-        let is_refused = outlook.as_ref().is_err_and(Refusal::is_for_side_effects);
+        let is_refused = outlook
+            .as_ref()
+            .is_err_and(|refused| is_refused_for_loss(&refused.preflight));
         if is_refused {
             outlook = self.outlook(plan, remainder, Consent::Given).await;
         }
@@ -100,7 +91,7 @@ impl Engine {
         plan: &Plan,
         remainder: &Remainder,
         consent: Consent,
-    ) -> Result<Option<Outlook>, Refusal> {
+    ) -> Result<Option<Outlook>, Refused> {
         match remainder.method(plan) {
             Method::AsConfirmed => Ok(None),
             Method::BySteps => Box::pin(self.follow_steps(plan, remainder, consent))
@@ -129,7 +120,7 @@ impl Engine {
         plan: &Plan,
         remainder: &Remainder,
         consent: Consent,
-    ) -> Result<Outlook, Refusal> {
+    ) -> Result<Outlook, Refused> {
         let begun = Instant::now();
         let mut is_first = true;
         loop {
@@ -157,7 +148,7 @@ impl Engine {
     }
 
     /// The newest record of `run`, if nothing but the cluster's state can keep it from going on.
-    async fn open_run(&self, run: &RunId) -> Result<RunRecord, Refusal> {
+    async fn open_run(&self, run: &RunId) -> Result<RunRecord, Refused> {
         let refuse = |reason: String| self.not_resumable(run.to_string(), reason);
         let state = self
             .state
@@ -172,9 +163,10 @@ impl Engine {
         }
         runbook::refuse_blank(&record.plan.action)?;
         if let Some(error) = record.plan.filter_error() {
-            return Err(Refusal {
-                instead: Some(format!(
-                    "`rmqtop abandon {run}`, check the filter with queue-look, and start a new run"
+            return Err(Refused {
+                instead: Some(advice!(
+                    "`rmqtop abandon {run}`, check the filter with {}, and start a new run",
+                    Runbook::QueueLook.named()
                 )),
                 ..refuse(format!("its filter cannot be used again: {error}"))
             });
@@ -182,7 +174,7 @@ impl Engine {
         if record.plan.has_local_lock() && self.cluster.restrictions().needs_host_lock {
             let answer = runbook::rights::watch_only();
             let refusal = refuse(answer.words());
-            return Err(Refusal {
+            return Err(Refused {
                 instead: answer.instead,
                 ..refusal
             });
@@ -190,12 +182,12 @@ impl Engine {
         Ok(record)
     }
 
-    fn not_resumable(&self, action: String, reason: String) -> Refusal {
-        Refusal {
+    pub(super) fn not_resumable(&self, action: String, reason: String) -> Refused {
+        Refused {
             action,
             reason,
             preflight: Vec::new(),
-            instead: Some(format!(
+            instead: Some(advice!(
                 "`rmqtop runs` shows what it did, and {} what is left to mend",
                 self.aim().quoted(Rmqtop::Check)
             )),
@@ -205,11 +197,11 @@ impl Engine {
 }
 
 /// Whether a check fails that `plan` has made too. Other refusals say nothing about its requests.
-fn fails_anew(plan: &Plan, refusal: &Refusal) -> bool {
+fn fails_anew(plan: &Plan, refusal: &Refused) -> bool {
     let mut failed = refusal
         .preflight
         .iter()
         .filter(|check| check.verdict == Verdict::Failed);
-    refusal.is_for_side_effects()
+    is_refused_for_loss(&refusal.preflight)
         || failed.any(|check| plan.preflight.iter().any(|made| made.id == check.id))
 }

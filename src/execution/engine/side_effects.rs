@@ -14,7 +14,7 @@ use crate::model::observation::{SourceFailure, SourceId, SourceKind};
 use crate::model::subject::Subject;
 use crate::runbook::draft::Draft;
 use crate::runbook::loss::{self, Consent};
-use crate::runbook::plan::Refusal;
+use crate::runbook::refused::Refused;
 use crate::runbook::{departure, disruption, side_effects, verification};
 use crate::sources::ExposureReader;
 use std::cmp::Reverse;
@@ -29,7 +29,7 @@ impl Engine {
         consent: Consent,
         (model, now): (&mut Model, Moment),
         begun: Instant,
-    ) -> Result<Draft, Refusal> {
+    ) -> Result<Draft, Refused> {
         if draft.plan.is_advice() {
             return Ok(draft);
         }
@@ -61,7 +61,7 @@ impl Engine {
         consent: Consent,
         (model, now): (&mut Model, Moment),
         begun: Instant,
-    ) -> Result<(Draft, Option<Census>), Refusal> {
+    ) -> Result<(Draft, Option<Census>), Refused> {
         let disturbance = disruption::of_plan(&draft.plan, model, now);
         if disturbance.disruptions.is_empty() && !draft.forecast.changes_members {
             return Ok((draft, None));

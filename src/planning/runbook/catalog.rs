@@ -13,7 +13,7 @@ mod vhost;
 use super::draft::Draft;
 use super::fence::Fence;
 use super::loss::Consent;
-use super::plan::Refusal;
+use super::refused::Refused;
 use super::requirements::{Entry, Requirements};
 use super::spec::RunbookSpec;
 use super::target::Asked;
@@ -59,7 +59,7 @@ macro_rules! runbooks {
             }
         }
 
-        pub(super) fn planner($asked: Asked<'_>, $consent: Consent, $fence: Fence) -> Result<Draft, Refusal> {
+        pub(super) fn planner($asked: Asked<'_>, $consent: Consent, $fence: Fence) -> Result<Draft, Refused> {
             let mut action = $asked.action;
             loop {
                 match action {

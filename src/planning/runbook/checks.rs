@@ -10,15 +10,15 @@ mod made;
 pub use made::Checks;
 pub(in crate::runbook) use made::NOT_RUNNING;
 
-use super::answer::{Answer, unknown};
 use super::judge::upgrade;
 use super::judge::{balancers, cluster, disk, fresh, joining, leaving, queues, rule};
+use super::judgement::{Judgement, unknown};
 use super::next_step;
+use super::next_step::UsualStep;
 use super::plan::{Preflight, Verdict};
 use super::question::Question;
 use super::target::Target;
 use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS, WATCHERS};
-use crate::model::aim::Advice;
 
 /// A preflight check that runs before a plan is offered.
 #[derive(Debug, Clone, Copy)]
@@ -30,8 +30,8 @@ pub struct Check {
     /// The consequence if the check fails or cannot be made.
     pub severity: Severity,
     /// What to do if it refuses a plan, unless its answer knows better.
-    pub(super) advice: Advice,
-    judge: fn(Target<'_>) -> Answer,
+    pub(super) advice: UsualStep,
+    judge: fn(Target<'_>) -> Judgement,
 }
 
 impl Check {
@@ -70,7 +70,7 @@ pub enum Severity {
 }
 
 /// A check that forbids a plan does not compile without advice.
-macro_rules! advice {
+macro_rules! usual_step {
     (Warns) => {
         next_step::MEND
     };
@@ -86,7 +86,7 @@ macro_rules! checks {
             id: $id,
             title: $title,
             severity: Severity::$severity,
-            advice: advice!($severity $($advice)?),
+            advice: usual_step!($severity $($advice)?),
             judge: $judge,
         };)*
 
@@ -322,7 +322,7 @@ pub(super) const STOPPING: [(&Check, Again); 8] = [
 ];
 
 /// Stands in for the judge of a check that the runbook answers itself. "Not checked" never passes.
-fn by_runbook(_: Target<'_>) -> Answer {
+fn by_runbook(_: Target<'_>) -> Judgement {
     unknown("it was not checked")
 }
 

@@ -1,6 +1,7 @@
 //! Owns the refusal of operations that cannot work on a program in a Docker or Podman container. Each
 //! runbook's spec names such operations and the manual alternative.
 
+use super::advice::Advice;
 use super::plan::Step;
 use super::target::Asked;
 use crate::action::Action;
@@ -15,7 +16,7 @@ pub struct Outside {
     /// The reason, worded to follow the container's name.
     pub why: &'static str,
     /// What to do instead.
-    pub instead: &'static str,
+    pub(super) instead: fn() -> Advice,
 }
 
 /// Files that a container gets from its image or from wherever they are mounted.

@@ -106,7 +106,7 @@ pub(super) fn catch_up(plan: &mut Plan, floor: usize, model: &Model, now: Moment
 }
 
 /// Refuses to reset a member that may have the only working copy of the stream coordinator.
-pub fn check_coordinator(plan: &Plan, report: &StreamReport) -> Result<(), Refusal> {
+pub fn check_coordinator(plan: &Plan, report: &StreamReport) -> Result<(), Refused> {
     let is_reset = plan
         .steps
         .iter()
@@ -125,8 +125,9 @@ pub fn check_coordinator(plan: &Plan, report: &StreamReport) -> Result<(), Refus
         let answer = no(format!(
             "{node} has the only copy of the stream coordinator"
         ));
-        Answer {
-            instead: other.map(|other| format!("give it another one: quorum-grow {other}")),
+        Judgement {
+            instead: other
+                .map(|other| advice!("give it another one: {}", Runbook::QuorumGrow.on(other))),
             ..answer
         }
     } else {
@@ -192,7 +193,7 @@ impl Step {
     /// Whether it would send nothing now.
     pub(crate) fn is_already_so(&self, model: &Model, now: Moment) -> bool {
         let mut proof = self.already.iter();
-        !self.already.is_empty() && proof.all(|question| question.ask(model, now).holds())
+        !self.already.is_empty() && proof.all(|question| question.evaluate(model, now).holds())
     }
 
     #[doc(hidden)]

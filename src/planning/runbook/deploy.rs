@@ -188,14 +188,14 @@ pub(super) fn file<'a>(
     asked: Asked<'a>,
     host: &HostEntry,
     kind: ConfigKind,
-) -> Result<&'a Content, Refusal> {
+) -> Result<&'a Content, Refused> {
     asked.reached(host)?;
     let file = config::file(asked.model, &host.name, kind, asked.now);
     file.map_err(|why| forbidden(asked, unknown(why)))
 }
 
 /// The refusal for an answer about the place in a file.
-pub(super) fn forbidden(asked: Asked<'_>, answer: Answer) -> Refusal {
+pub(super) fn forbidden(asked: Asked<'_>, answer: Judgement) -> Refused {
     Checks::refusal(asked.action, &FILE_PLACE, answer)
 }
 
@@ -205,7 +205,7 @@ pub(super) fn meant<'a>(
     mut all: Vec<&'a HostEntry>,
     hosts: &[HostName],
     program: impl fmt::Display,
-) -> Result<Vec<&'a HostEntry>, Refusal> {
+) -> Result<Vec<&'a HostEntry>, Refused> {
     let is_known = |host: &HostName| all.iter().any(|it| it.name == *host);
     if let Some(other) = hosts.iter().find(|host| !is_known(host)) {
         let reason = format!("the configuration names no {program} on {other}");
@@ -321,7 +321,7 @@ pub(super) fn undoing(
     hosts: &[&HostEntry],
     program: Front,
     run: &RunId,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let mut checks = Checks::new(asked.action);
     let (mut steps, mut names, mut effects) = (Vec::new(), Vec::new(), Vec::new());
     let mut stopped: Vec<&HostName> = Vec::new();
@@ -410,7 +410,7 @@ pub(super) fn runs(asked: Asked<'_>, host: &HostEntry, program: Front) -> bool {
 }
 
 /// The warning that the run has work to do on files; `evidence` says which.
-pub(super) fn outdated(mut evidence: Vec<String>) -> Answer {
+pub(super) fn outdated(mut evidence: Vec<String>) -> Judgement {
     let line = "some files are not up to date, or not in use yet";
     evidence.insert(0, line.to_owned());
     warning(evidence)

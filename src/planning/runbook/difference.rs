@@ -1,5 +1,5 @@
 //! Compares a confirmed plan with one that was made after the wait, and decides which of the two runs. Used by
-//! `engine::recheck`. Only types are compared; a sentence is only shown.
+//! `runs::offer` and `engine::recheck`. Only types are compared; a sentence is only shown.
 
 mod intent;
 
@@ -103,7 +103,7 @@ pub fn between(confirmed: &Proposal, fresh: &Proposal) -> Vec<Difference> {
 
 /// The plan to run if the two do not differ. That is the fresh one, whose proofs start from the present, unless the
 /// confirmed one has shown the name of a backup or a number of messages to take.
-pub fn reconcile(mut confirmed: Plan, fresh: Plan) -> Plan {
+pub(crate) fn reconcile(mut confirmed: Plan, fresh: Plan) -> Plan {
     if !is_pinned(&confirmed) {
         return fresh;
     }

@@ -147,7 +147,9 @@ impl<'a> Basis<'a> {
     }
 }
 
-fn differences(before: &[String], after: &[String]) -> Vec<String> {
+/// The lines in which two bases differ.
+#[doc(hidden)]
+pub fn differences(before: &[String], after: &[String]) -> Vec<String> {
     let (before, after) = (Basis::read(before), Basis::read(after));
     let (mut words, mut doubts) = (Vec::new(), Vec::new());
     // A VIP whose holder was not seen on one side is no change. A missing member is.

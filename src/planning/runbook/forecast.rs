@@ -7,7 +7,6 @@ mod coverage;
 use super::effect::Kind;
 use super::prelude::*;
 use super::startability::{Transition, transitions};
-use crate::action::Runbook;
 use crate::invocation::drill::DrillVerb;
 use crate::model::reach::Reach;
 use crate::model::run_facts::{Condition, Part};
@@ -24,11 +23,8 @@ pub(crate) enum PathState {
     StaysShut(String),
     /// It is shut while one program restarts.
     Interrupted(String),
-    /// A step leaves it shut. `remedy` would keep it open.
-    Cut {
-        why: String,
-        remedy: Option<String>,
-    },
+    /// A step leaves it shut.
+    Cut(String),
 }
 
 /// What the steps take out of service.
@@ -50,6 +46,8 @@ pub(crate) enum Extent {
 pub struct Forecast {
     pub(crate) extent: Extent,
     pub(crate) path: PathState,
+    /// What would keep a path open that is cut.
+    remedy: Option<Advice>,
     /// Whether the other members are known to keep a majority, the metadata and every durable queue.
     pub(crate) is_covered: bool,
     /// Whether the clients of a member that stops are known to have another address.
@@ -108,8 +106,8 @@ impl Forecast {
     }
 
     /// The objection to steps that cut off all clients, unless that is what `action` is for.
-    pub(super) fn objection(&self, Asked { action, model, now }: Asked<'_>) -> Option<Answer> {
-        let PathState::Cut { why, remedy } = &self.path else {
+    pub(super) fn objection(&self, Asked { action, model, now }: Asked<'_>) -> Option<Judgement> {
+        let PathState::Cut(why) = &self.path else {
             return None;
         };
         let is_purpose = matches!(
@@ -125,8 +123,8 @@ impl Forecast {
         if is_purpose || !is_sound {
             return None;
         }
-        Some(Answer {
-            instead: remedy.clone(),
+        Some(Judgement {
+            instead: self.remedy.clone(),
             ..no(format!("no client could connect: {why}"))
         })
     }
@@ -137,8 +135,8 @@ impl Forecast {
             || (self.changes_members && model.members().len() == 1);
         let words = match &self.path {
             // Its headline says so.
-            PathState::Cut { .. } if stops_all => return None,
-            PathState::Cut { why, .. } | PathState::Interrupted(why) => {
+            PathState::Cut(_) if stops_all => return None,
+            PathState::Cut(why) | PathState::Interrupted(why) => {
                 format!("no client can connect meanwhile: {why}")
             }
             PathState::StaysShut(why) => format!("clients still cannot connect afterwards: {why}"),
@@ -311,24 +309,27 @@ impl Walk<'_> {
                 (_, Reach::Open(_)) | (Reach::Shut(_), _) => PathState::Open,
                 (_, Reach::Unknown(why)) => PathState::Unknown(why),
                 (_, Reach::Shut(why)) if is_brief => PathState::Interrupted(why),
-                (_, Reach::Shut(why)) => PathState::Cut {
-                    why,
-                    remedy: self.remedy(),
-                },
+                (_, Reach::Shut(why)) => PathState::Cut(why),
             };
-            if state > self.forecast.path && !matches!(self.forecast.path, PathState::Cut { .. }) {
+            if state > self.forecast.path && !matches!(self.forecast.path, PathState::Cut(_)) {
+                if matches!(state, PathState::Cut(_)) {
+                    self.forecast.remedy = self.remedy();
+                }
                 self.forecast.path = state;
             }
         }
     }
 
     /// What would keep the path open, where the model shows that.
-    fn remedy(&self) -> Option<String> {
+    fn remedy(&self) -> Option<Advice> {
         let (model, now) = (self.model, self.now);
         let holder = self.holders().into_iter().flatten().next()?;
         let mut balancers = model.inventory.balancers().map(|(host, _)| &host.name);
         let Some(on) = balancers.find(|host| *model.inventory.speaker(host) == holder) else {
-            return Some("move the VIP first: vip-move".to_owned());
+            return Some(advice!(
+                "move the VIP first: {}",
+                Runbook::VipMove.command()
+            ));
         };
         let could_serve = |node: &NodeName| {
             model.node(node, now).state == NodeState::Running
@@ -342,9 +343,12 @@ impl Walk<'_> {
         });
         let names: Vec<String> = aside.map(|known| known.server.name.to_string()).collect();
         (!names.is_empty()).then(|| {
-            format!(
-                "enable its servers first: lb-server {} ready",
-                names.join(",")
+            advice!(
+                "enable its servers first: {}",
+                Runbook::LbServer
+                    .command()
+                    .word(names.join(","))
+                    .word("ready")
             )
         })
     }

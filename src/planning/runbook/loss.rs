@@ -67,11 +67,16 @@ const NAMED: usize = 8;
 
 /// Records `answer` for `check`. With consent an objection only warns, and the plan gets the tier that
 /// destroys data; without it, the refusal offers that option after the safe `instead`.
-pub(super) fn weigh(checks: &mut Checks<'_>, check: &Check, mut answer: Answer, consent: Consent) {
+pub(super) fn weigh(
+    checks: &mut Checks<'_>,
+    check: &Check,
+    mut answer: Judgement,
+    consent: Consent,
+) {
     let objects = matches!(answer.verdict, Verdict::Failed | Verdict::CannotTell);
     match consent {
         Consent::Withheld => {
-            let offer = |safe| format!("{safe}; or accept the loss with --accept-loss");
+            let offer = |safe: Advice| advice!("{}; or accept the loss with --accept-loss", safe);
             answer.instead = answer.instead.map(offer);
             checks.found(check, answer);
         }
@@ -91,8 +96,8 @@ pub(super) fn weigh(checks: &mut Checks<'_>, check: &Check, mut answer: Answer, 
 pub(super) fn answer<'s>(
     objections: impl IntoIterator<Item = &'s Share>,
     holds: String,
-    instead: impl Into<String>,
-) -> Answer {
+    instead: impl Into<Advice>,
+) -> Judgement {
     let objections: Vec<&Share> = objections.into_iter().collect();
     if objections.is_empty() {
         return yes(holds);
@@ -104,7 +109,7 @@ pub(super) fn answer<'s>(
         .map(ToString::to_string)
         .collect::<Vec<_>>())
     .instead(instead);
-    Answer {
+    Judgement {
         may_pass,
         ..refusal
     }

@@ -157,7 +157,7 @@ impl NamedLosses {
     }
 
     /// Whether the member can go without a queue that was not named.
-    pub(super) fn judge(&self, model: &Model, now: Moment) -> Result<Answer, String> {
+    pub(super) fn judge(&self, model: &Model, now: Moment) -> Result<Judgement, String> {
         let Some(member) = &self.member else {
             return Ok(yes(self.statement()));
         };

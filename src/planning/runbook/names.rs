@@ -28,7 +28,7 @@ pub(super) fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
 }
 
 /// A no if the broker has listed its virtual hosts, and that of the action is not among them.
-pub(super) fn absent_vhost(Asked { action, model, .. }: Asked<'_>) -> Option<Answer> {
+pub(super) fn absent_vhost(Asked { action, model, .. }: Asked<'_>) -> Option<Judgement> {
     let vhost = action.vhost()?;
     let page = model.resources.of(&Subject::Resources(Resource::Vhosts))?;
     page.last()

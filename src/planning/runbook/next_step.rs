@@ -1,32 +1,37 @@
 //! Owns the rule that no refusal is a dead end. One whose planner named nothing to do gets the step of
 //! the check that failed.
 
+use super::advice::Advice;
 use super::checks;
-use super::plan::{Refusal, Verdict};
+use super::plan::Verdict;
+use super::refused::Refused;
 use crate::action::{Action, Runbook};
+use crate::advice;
 use crate::model::Model;
-use crate::model::aim::{Advice, Aim, Rmqtop};
-use std::fmt::Display;
+use crate::model::aim::{Aim, Rmqtop};
+
+/// Advice in a table, which is worded once its cluster is known.
+pub(super) type UsualStep = fn(&Aim) -> Advice;
 
 /// The findings have a step for everything that is broken.
-pub(super) const MEND: Advice = |aim| {
-    format!(
+pub(super) const MEND: UsualStep = |aim| {
+    advice!(
         "{} says what is wrong, and how to mend it; then plan this again",
         aim.quoted(Rmqtop::Check)
     )
 };
 
 /// For a refusal that no check stands behind: a name that is wrong, or a fact that is missing.
-const CORRECT: Advice = |aim| {
-    format!(
+const CORRECT: UsualStep = |aim| {
+    advice!(
         "correct what this names, and try again; if something does not answer or is not known, \
          {} says why",
         aim.quoted(Rmqtop::Check)
     )
 };
 
-pub(super) const NOT_KNOWN: Advice = |aim| {
-    format!(
+pub(super) const NOT_KNOWN: UsualStep = |aim| {
+    advice!(
         "try again in a moment; if it stays unknown, {} names the source that does not answer, \
          and {} what this login may not see",
         aim.quoted(Rmqtop::Check),
@@ -35,122 +40,148 @@ pub(super) const NOT_KNOWN: Advice = |aim| {
 };
 
 // What to do if a check fails; its row in `checks` names one of these.
-pub(super) const REPLICATE: Advice = |_| {
-    "give those queues a copy on another member first (quorum-grow, mirror-majority), or move \
-     their messages away (queue-move)"
-        .to_owned()
+pub(super) const REPLICATE: UsualStep = |_| {
+    advice!(
+        "give those queues a copy on another member first ({}, {}), or move their messages away \
+         ({})",
+        Runbook::QuorumGrow.named(),
+        Runbook::MirrorMajority.command(),
+        Runbook::QueueMove.named()
+    )
 };
-pub(super) const CONNECT: Advice = |aim| {
-    format!(
+pub(super) const CONNECT: UsualStep = |aim| {
+    advice!(
         "on those hosts, correct /etc/hosts, the firewall or the Erlang cookie ({} compares \
          them); then plan this again",
         aim.quoted(Rmqtop::Lint)
     )
 };
-pub(super) const INSTALL: Advice = |_| {
-    "install the cluster's release of what this names on that host; then plan this again".to_owned()
+pub(super) const INSTALL: UsualStep = |_| {
+    "install the cluster's release of what this names on that host; then plan this again".into()
 };
-pub(super) const GRANT: Advice = |aim| {
-    format!(
+pub(super) const GRANT: UsualStep = |aim| {
+    advice!(
         "{} says what this login lacks, and how to grant it",
         aim.quoted(Rmqtop::Rights)
     )
 };
-pub(super) const CHECK_NODE: Advice = |aim| {
-    format!(
+pub(super) const CHECK_NODE: UsualStep = |aim| {
+    advice!(
         "check in {} that this is the right node; take it out of its other cluster first, and \
          move its messages away",
         aim.quoted(Rmqtop::Status)
     )
 };
-pub(super) const MAKE_ROOM: Advice = |_| {
+pub(super) const MAKE_ROOM: UsualStep = |_| {
     "on that host, mount the data directory or make room on its disk, and delete nothing in it; \
      then plan this again"
-        .to_owned()
+        .into()
 };
-pub(super) const STOP_REST: Advice = |aim| {
-    format!(
+pub(super) const STOP_REST: UsualStep = |aim| {
+    advice!(
         "stop what still runs with {}; then plan this again",
-        aim.run("stop-node NODE")
+        Runbook::StopNode.command().placeholder("NODE").run(aim)
     )
 };
-pub(super) const KEEP_STREAMS: Advice = |_| {
+pub(super) const KEEP_STREAMS: UsualStep = |_| {
     "bring a member with a replica of those streams back, or accept their loss with --accept-loss"
-        .to_owned()
+        .into()
 };
-pub(super) const ADD_DISC: Advice = |aim| {
-    format!(
+pub(super) const ADD_DISC: UsualStep = |aim| {
+    advice!(
         "make another member a disc member first: {}",
-        aim.run("node-type NODE disc")
+        Runbook::NodeType
+            .command()
+            .placeholder("NODE")
+            .word("disc")
+            .run(aim)
     )
 };
-pub(super) const CHANGE_POLICY: Advice = |aim| {
-    format!(
-        "change that pattern, priority or key with policy-set; {} shows what applies now",
+pub(super) const CHANGE_POLICY: UsualStep = |aim| {
+    advice!(
+        "change that pattern, priority or key with {}; {} shows what applies now",
+        Runbook::PolicySet.named(),
         aim.quoted(Rmqtop::Policies)
     )
 };
-pub(super) const CONSUME: Advice =
-    |_| "let consumers take those messages first, or move them away (queue-move)".to_owned();
-pub(super) const ASK_ADVICE: Advice =
-    |aim| format!("{} says what each queue needs", aim.run("quorum-advice"));
-pub(super) const OTHER_QUEUE: Advice = |aim| {
-    format!(
+pub(super) const CONSUME: UsualStep = |_| {
+    advice!(
+        "let consumers take those messages first, or move them away ({})",
+        Runbook::QueueMove.named()
+    )
+};
+pub(super) const ASK_ADVICE: UsualStep = |aim| {
+    advice!(
+        "{} says what each queue needs",
+        Runbook::QuorumAdvice.command().run(aim)
+    )
+};
+pub(super) const OTHER_QUEUE: UsualStep = |aim| {
+    advice!(
         "name another one: {} lists the queues with their virtual hosts and types",
         aim.quoted(Rmqtop::Queues)
     )
 };
-pub(super) const STOP_CLIENTS: Advice = |_| {
-    "stop its clients, or close their connections (connection-close); then plan this again"
-        .to_owned()
+pub(super) const STOP_CLIENTS: UsualStep = |_| {
+    advice!(
+        "stop its clients, or close their connections ({}); then plan this again",
+        Runbook::ConnectionClose.named()
+    )
 };
-pub(super) const EMPTY_QUEUE: Advice = |_| {
-    "let consumers empty it, or move its messages away (queue-move); then plan this again"
-        .to_owned()
+pub(super) const EMPTY_QUEUE: UsualStep = |_| {
+    advice!(
+        "let consumers empty it, or move its messages away ({}); then plan this again",
+        Runbook::QueueMove.named()
+    )
 };
-pub(super) const OTHER_CONNECTIONS: Advice = |aim| {
-    format!(
+pub(super) const OTHER_CONNECTIONS: UsualStep = |aim| {
+    advice!(
         "name connections that {} shows now",
         aim.quoted(Rmqtop::Connections)
     )
 };
-pub(super) const CORRECT_FILE: Advice = |aim| {
-    format!(
+pub(super) const CORRECT_FILE: UsualStep = |aim| {
+    advice!(
         "correct that file or setting on its host ({} shows the lines); then plan this again",
         aim.quoted(Rmqtop::Lint)
     )
 };
-pub(super) const CHANGE_SETTINGS: Advice =
-    |_| "change those settings on each host; then plan this again".to_owned();
-pub(super) const USE_SERVICE: Advice = |_| {
-    "on that host, run the program as its service, and enable that; then plan this again".to_owned()
+pub(super) const CHANGE_SETTINGS: UsualStep =
+    |_| "change those settings on each host; then plan this again".into();
+pub(super) const USE_SERVICE: UsualStep = |_| {
+    "on that host, run the program as its service, and enable that; then plan this again".into()
 };
-pub(super) const RENEW: Advice =
-    |_| "put a valid certificate and its key into those files; then plan this again".to_owned();
-pub(super) const OTHER_MACHINE: Advice =
-    |_| "run it on a machine from which clients reach the VIP".to_owned();
-pub(super) const OTHER_ALARM: Advice = |aim| {
-    format!(
+pub(super) const RENEW: UsualStep =
+    |_| "put a valid certificate and its key into those files; then plan this again".into();
+pub(super) const OTHER_MACHINE: UsualStep =
+    |_| "run it on a machine from which clients reach the VIP".into();
+pub(super) const OTHER_ALARM: UsualStep = |aim| {
+    advice!(
         "{} shows each alarm with its node and its limit; name those",
         aim.quoted(Rmqtop::Check)
     )
 };
 
 /// Advice to wait, and what to do if that does not help.
-pub(super) fn waiting(model: &Model, advice: impl Display) -> String {
-    format!(
-        "{advice}; if that never comes, {} says why",
+pub(super) fn waiting(model: &Model, advice: impl Into<Advice>) -> Advice {
+    advice!(
+        "{}; if that never comes, {} says why",
+        advice.into(),
         model.aim.quoted(Rmqtop::Check)
     )
 }
 
 /// Advice that names a goal, and where to find the way to it.
-pub(super) fn aiming(model: &Model, goal: impl Display) -> String {
-    format!("{goal}; {} says how", model.aim.quoted(Rmqtop::Check))
+pub(super) fn aiming(model: &Model, goal: impl Into<Advice>) -> Advice {
+    advice!(
+        "{}; {} says how",
+        goal.into(),
+        model.aim.quoted(Rmqtop::Check)
+    )
 }
 
 #[doc(hidden)]
-impl Refusal {
+impl Refused {
     /// The same refusal, with advice that leads somewhere.
     pub fn with_next_step(mut self, aim: &Aim) -> Self {
         if self.instead.is_none() {
@@ -177,12 +208,12 @@ impl Refusal {
         ];
         let own = commands.iter().find(|(it, _)| *it == Runbook::from(action));
         if let Some(((_, command), advice)) = own.zip(self.instead.as_mut()) {
-            *advice = format!("{advice}; or by hand, {command} on {}", host.name);
+            *advice = advice!("{}; or by hand, {command} on {}", advice, host.name);
         }
         self
     }
 
-    fn step(&self) -> Advice {
+    fn step(&self) -> UsualStep {
         let behind = |verdict| {
             let mut checks = self.preflight.iter();
             checks.find(|it| it.verdict == verdict)

@@ -3,6 +3,8 @@
 
 mod json;
 
+pub use super::released::Refusal;
+
 use super::checks::{CONNECTIONS, HOSTS_LOCKED, LOSS_ACCEPTED, VIP};
 use super::question::Question;
 use crate::action::{Action, Tier};
@@ -431,21 +433,4 @@ impl Step {
             Some(_) | None => format!("on {}", self.host),
         }
     }
-}
-
-/// Why an action is refused, as text for the operator.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[error("{reason}")]
-pub struct Refusal {
-    /// The requested action.
-    pub action: String,
-    /// The first reason, in one sentence.
-    pub reason: String,
-    /// All checks that were made, with their answers.
-    pub preflight: Vec<Preflight>,
-    /// What to do instead, or first.
-    pub instead: Option<String>,
-    /// Whether the answer may change later without anybody acting.
-    #[serde(skip)]
-    pub may_pass: bool,
 }

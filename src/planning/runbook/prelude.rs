@@ -1,7 +1,7 @@
 //! Owns the vocabulary of runbooks: the names that nearly every planner and judge needs, and every
 //! check.
 
-pub(super) use super::answer::{Answer, moot, no, so, unknown, warning, yes};
+pub(super) use super::advice::{Advice, Suggestion};
 pub(super) use super::arg::fields::Fields;
 pub(super) use super::arg::{
     Arg, Asking, Choice, Fault, Marked, NODE, OPTION, Place, Prompt, Takes, fault,
@@ -13,17 +13,20 @@ pub(super) use super::draft::Draft;
 pub(super) use super::effect::Effect;
 pub(super) use super::facts::{Fact, whole_vhosts};
 pub(super) use super::harm::Safety;
+pub(super) use super::judgement::{Judgement, moot, no, so, unknown, warning, yes};
 pub(super) use super::loss::ACCEPT_SIDE_EFFECTS;
 pub(super) use super::next_step::{aiming, waiting};
-pub(super) use super::plan::{Plan, Refusal, Step, Verdict};
+pub(super) use super::plan::{Plan, Step, Verdict};
 pub(super) use super::question::Question;
+pub(super) use super::refused::Refused;
 pub(super) use super::requirements::{
     ADMINISTRATOR, API_ONLY, Entry, MONITORING, POLICYMAKER, Requirements, SYNCHRONISER, Tool,
     on_hosts,
 };
 pub(super) use super::spec::{Ask, Down, Group, RunbookSpec, USUAL, no_member_runs};
 pub(super) use super::target::{Asked, Target};
-pub(super) use crate::action::{Action, Tier};
+pub(super) use crate::action::{Action, Runbook, Tier};
+pub(super) use crate::advice;
 pub(super) use crate::invocation::{Change, CtlVerb, ServiceVerb};
 pub(super) use crate::model::aim::Rmqtop;
 pub(super) use crate::model::broker::{MetadataStore, NodeType, QueueRow, QueueType};

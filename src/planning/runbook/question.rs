@@ -13,7 +13,6 @@ mod table;
 pub use arguments::{BalancerServer, MaintenanceWord};
 pub use needs::Needs;
 
-use super::answer::{Answer, unknown};
 use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
 use super::judge::balancers::Admission;
 use super::judge::streams::Voter;
@@ -24,6 +23,7 @@ use super::judge::{
     alarms, balancers, boot, canary, clients, cluster, config, disk, fate, front, members, network,
     packages, policy, power, queue, queues, replicas, streams,
 };
+use super::judgement::{Judgement, unknown};
 use super::named_losses::NamedLosses;
 use super::request::ReadBack;
 use super::verification::{self, StreamCensus};
@@ -437,7 +437,7 @@ questions! { model, now;
         about [], needs &[SourceKind::Definitions], upgrade::migrated(model, (vhost, queues), Goal::Classic, now)?;
     ApiAnswers
         ("the management API answers")
-        about [], needs MANAGEMENT, model.views(now).next().map(|(host, _)| super::answer::yes(format!("{host} answers"))).ok_or("no member answers")?;
+        about [], needs MANAGEMENT, model.views(now).next().map(|(host, _)| super::judgement::yes(format!("{host} answers"))).ok_or("no member answers")?;
     /// The proof of any request.
     ReadBack as read_back { #[serde(flatten)] object: ReadBack }
         ("{}", object.goal()) into [object.subject()]
@@ -462,7 +462,8 @@ questions! { model, now;
 
 impl Question {
     /// Judges the question by the model.
-    pub fn ask(&self, model: &Model, now: Moment) -> Answer {
+    #[doc(hidden)]
+    pub fn evaluate(&self, model: &Model, now: Moment) -> Judgement {
         self.judge(model, now).unwrap_or_else(unknown)
     }
 }

@@ -126,7 +126,7 @@ impl Remainder {
     ///
     /// If they would cut off all clients, or leave a quorum queue or the metadata without a home. Not if they restore
     /// service first: each later step still has its own conditions.
-    pub fn draft(&self, plan: &Plan, model: &Model, now: Moment) -> Result<Draft, Refusal> {
+    pub fn draft(&self, plan: &Plan, model: &Model, now: Moment) -> Result<Draft, Refused> {
         let asked = Asked {
             action: &plan.action,
             model,
@@ -148,10 +148,14 @@ impl Remainder {
             let conditions = steps.first().into_iter().flat_map(|step| &step.before);
             let conditions =
                 conditions.filter(|question| !matches!(question, Question::LossesNamed { .. }));
-            let answer = Answer::gravest(conditions.map(|question| question.ask(model, now)));
+            let answer =
+                Judgement::gravest(conditions.map(|question| question.evaluate(model, now)));
             if answer.verdict == Verdict::Failed {
                 let words = format!("the next step will not run while {}", answer.words());
-                let words: Vec<String> = [words].into_iter().chain(answer.instead).collect();
+                let words: Vec<String> = [words]
+                    .into_iter()
+                    .chain(answer.instead.map(|advice| advice.words().to_owned()))
+                    .collect();
                 checks.found(&NEXT_STEP, no(words));
             }
         }
@@ -177,7 +181,7 @@ impl Remainder {
         plan: &Plan,
         checks: &mut Checks<'_>,
         (model, now): (&Model, Moment),
-    ) -> Result<Vec<Effect>, Refusal> {
+    ) -> Result<Vec<Effect>, Refused> {
         let is_ahead = self
             .steps(plan)
             .any(|step| step.erases().is_some() || sets_aside(step));

@@ -152,13 +152,13 @@ impl ReadBack {
         })
     }
 
-    pub(super) fn judge(&self, model: &Model, now: Moment) -> Result<Answer, String> {
+    pub(super) fn judge(&self, model: &Model, now: Moment) -> Result<Judgement, String> {
         let reading = model.objects.of(&self.subject());
         let reading = reading.ok_or_else(|| format!("{} was not read", self.proof.path))?;
         Ok(self.compare(reading.known(SourceKind::Object, now)?.rows.as_deref()))
     }
 
-    fn compare(&self, rows: Option<&[Vec<Value>]>) -> Answer {
+    fn compare(&self, rows: Option<&[Vec<Value>]>) -> Judgement {
         let Proof {
             goal,
             path,

@@ -3,7 +3,6 @@
 
 use super::judge::rule;
 use super::prelude::*;
-use crate::action::Runbook;
 use crate::invocation::api::{ADMINISTRATORS, WATCHERS};
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, UnitName};
@@ -53,7 +52,7 @@ pub fn lacks_ssh(spec: &RunbookSpec, model: &Model) -> Option<String> {
 
 /// A no if the access to the hosts rules the runbook out.
 #[doc(hidden)]
-pub fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Answer> {
+pub fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Judgement> {
     let mut hosts = model.inventory.hosts.iter();
     if runbook.spec().is_advice || hosts.any(|it| model.takes_commands(it)) {
         return None;
@@ -74,13 +73,13 @@ pub fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Answer> {
 
 /// Why a configuration with a probe changes nothing through the API either.
 #[doc(hidden)]
-pub fn watch_only() -> Answer {
+pub fn watch_only() -> Judgement {
     no("your configuration has a probe, which only watches")
         .instead("to allow the runbooks that need no SSH, set `api_changes = true` for the cluster")
 }
 
 /// Refuses if a requirement is known to be unmet. What is not known is left to the plan's own checks.
-pub(super) fn check(Asked { action, model, now }: Asked<'_>) -> Result<(), Refusal> {
+pub(super) fn check(Asked { action, model, now }: Asked<'_>) -> Result<(), Refused> {
     if let Some(answer) = host_obstacle(action.into(), model) {
         return Err(Checks::refusal(action, &HOST_ACCESS, answer));
     }
@@ -95,7 +94,7 @@ pub(super) fn check(Asked { action, model, now }: Asked<'_>) -> Result<(), Refus
 }
 
 /// A no if the user is known to lack a permission in the virtual host of the action.
-pub(super) fn missing_permission(Asked { action, model, .. }: Asked<'_>) -> Option<Answer> {
+pub(super) fn missing_permission(Asked { action, model, .. }: Asked<'_>) -> Option<Judgement> {
     let (vhost, user) = (action.vhost()?, &model.user.last()?.name);
     let wanted = action.requirements().permissions;
     // Messages may go through another login.

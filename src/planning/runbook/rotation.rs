@@ -248,7 +248,7 @@ fn drains_before(
     is_meant: fn(&ServerRow) -> bool,
 ) -> Vec<BalancerCommand> {
     let mut goal = stop.already.iter();
-    if goal.all(|question| question.ask(target.model, target.now).holds()) {
+    if goal.all(|question| question.evaluate(target.model, target.now).holds()) {
         return Vec::new();
     }
     drains_of(target, is_meant)
@@ -274,7 +274,7 @@ pub(super) fn stopped(target: Target<'_>, stop: Step) -> Vec<Step> {
 fn grace(target: Target<'_>, orders: &[BalancerCommand]) -> Option<Step> {
     let rows = orders.iter().map(|(on, set)| BalancerServer::of(on, set));
     let over = Question::sessions_over(rows.collect::<Vec<_>>());
-    let has_some = over.ask(target.model, target.now).verdict == Verdict::Failed;
+    let has_some = over.evaluate(target.model, target.now).verdict == Verdict::Failed;
     let (node, seconds) = (target.node, GRACE.as_secs());
     let title = format!("wait at most {seconds} s for the sessions of {node} to end");
     let step = target.step("sessions", title, GRACE).proved_by([over]);

@@ -3,11 +3,12 @@
 
 use super::effect::Stake;
 use super::loss::{self, Consent};
+use super::plan::Preflight;
 use super::prelude::*;
-use crate::invocation::quoted;
 use crate::model::census::Census;
 use crate::model::exposure::QueueId;
 use crate::model::fate::disruption::Disruption;
+use crate::model::fate::side_effects::Precaution;
 use crate::model::fate::side_effects::{Disturbance, Risk, SideEffects};
 
 /// How many queues a refusal lists.
@@ -22,7 +23,7 @@ pub fn complete(
     mut effects: SideEffects,
     gaps: &[String],
     consent: Consent,
-) -> Result<(Draft, Option<Census>), Refusal> {
+) -> Result<(Draft, Option<Census>), Refused> {
     for mut effect in loss::effects(&effects.outcome) {
         // Which of the clients' queues has a message at this moment is ordinary traffic.
         effect
@@ -97,7 +98,7 @@ fn of_risk(risk: Risk, names: &[&String], effects: &SideEffects) -> Effect {
     }
 }
 
-fn answer(effects: &SideEffects, gaps: &[String]) -> Answer {
+fn answer(effects: &SideEffects, gaps: &[String]) -> Judgement {
     let mut losses: Vec<_> = effects.outcome.losses().collect();
     if losses.is_empty() {
         return match gaps {
@@ -115,36 +116,52 @@ fn answer(effects: &SideEffects, gaps: &[String]) -> Answer {
         lines.push(format!("and {} more", losses.len() - LISTED_QUEUES));
     }
     let moving = effects.movable.as_ref().map(|(_, (vhost, name))| {
-        let place = match vhost.0.raw() {
-            "/" => String::new(),
-            other => format!(" --vhost {}", quoted(other)),
-        };
-        format!(
-            "or move them: queue-move {}{place} --to QUEUE",
-            quoted(name.0.raw())
-        )
+        let command = Runbook::QueueMove
+            .command()
+            .word(name.0.raw())
+            .in_vhost(vhost.0.raw());
+        advice!("or move them: {}", command.left_open("--to QUEUE"))
     });
-    let remedies: Vec<&str> = effects
+    let remedies: Vec<Advice> = effects
         .remedies
         .iter()
         .copied()
-        .chain(moving.as_deref())
+        .map(precaution)
+        .chain(moving)
         .collect();
     // A busy queue may be empty a moment later.
-    no(lines).instead(remedies.join("; ")).passing()
+    no(lines)
+        .instead(Advice::list(&remedies, |parts| parts.join("; ")))
+        .passing()
 }
 
-impl Refusal {
-    /// Whether `--accept-loss` would lift it.
-    #[doc(hidden)]
-    pub fn is_for_side_effects(&self) -> bool {
-        self.preflight
-            .iter()
-            .filter(|it| it.verdict == Verdict::Failed)
-            .any(|it| {
-                [NO_DISRUPTION_LOSS.id, STREAMS_KEPT.id, NO_SIDE_LOSS.id].contains(&it.id.as_str())
-            })
+fn precaution(precaution: Precaution) -> Advice {
+    match precaution {
+        Precaution::CountAtSource => "check on the source broker that the link's queue is empty".into(),
+        Precaution::CatchUp => {
+            "let the link deliver its backlog first, which needs room and no alarm at its destination".into()
+        }
+        Precaution::RaiseLimit => advice!(
+            "raise the limit first with {}",
+            Runbook::PolicySet.named()
+        ),
+        Precaution::Synchronise => advice!(
+            "synchronise the mirrors first with {}",
+            Runbook::MirrorSync.named()
+        ),
+        Precaution::Acknowledge => "wait until the consumers have acknowledged their messages".into(),
+        Precaution::Consume => "wait until the messages are consumed".into(),
     }
+}
+
+/// Whether `--accept-loss` would lift a refusal with these checks.
+pub fn is_refused_for_loss(preflight: &[Preflight]) -> bool {
+    let failed = preflight
+        .iter()
+        .filter(|check| check.verdict == Verdict::Failed);
+    failed
+        .map(|check| check.id.as_str())
+        .any(|id| [NO_DISRUPTION_LOSS.id, STREAMS_KEPT.id, NO_SIDE_LOSS.id].contains(&id))
 }
 
 fn of_temporary(held: &mut [(u64, QueueName)]) -> Option<Effect> {

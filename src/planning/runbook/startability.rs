@@ -253,7 +253,7 @@ pub fn complete(
     stopped: &[Stopped],
     model: &Model,
     now: Moment,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     if stopped.is_empty() {
         return Ok(());
     }
@@ -271,7 +271,7 @@ pub fn complete(
     }
     let plan = &mut draft.plan;
     let answers = stopped.iter().filter_map(|it| answer(it, plan, model, now));
-    let answer = Answer::gravest(answers);
+    let answer = Judgement::gravest(answers);
     let mut checks = Checks::new(&plan.action);
     checks.found(&CAN_START, answer);
     if let Err(mut refusal) = checks.verdict() {
@@ -283,7 +283,7 @@ pub fn complete(
     Ok(())
 }
 
-fn answer(stopped: &Stopped, plan: &Plan, model: &Model, now: Moment) -> Option<Answer> {
+fn answer(stopped: &Stopped, plan: &Plan, model: &Model, now: Moment) -> Option<Judgement> {
     let host = model.inventory.host(&stopped.host)?;
     let (name, on) = (stopped.name(), &host.name);
     let startup = model.start_of(host, stopped.program, now);

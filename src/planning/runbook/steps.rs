@@ -6,11 +6,11 @@ mod service;
 use super::prelude::*;
 use super::question::MaintenanceWord;
 use super::rotation::{BALANCER_DEADLINE, BalancerCommand};
-use crate::action::Runbook;
 use crate::invocation::UpgradeVerb;
 use crate::model::balancer::ServerRow;
 use crate::model::diagnosis::{Diagnosis, Repair};
 use crate::model::releases::Feature;
+use crate::runbook::repairs;
 
 const STOP_DEADLINE: Duration = Duration::from_secs(120);
 const START_DEADLINE: Duration = Duration::from_secs(300);
@@ -347,37 +347,45 @@ impl<'a> Target<'a> {
     }
 
     /// How to fix the start of a node that is booting or keeps crashing.
-    fn lets_it_start(self) -> String {
+    fn lets_it_start(self) -> Advice {
         let node = self.node;
         let Some(diagnosis) = self.diagnosis() else {
             return if self.state == NodeState::Starting {
-                format!("wait until {node} has started")
+                advice!("wait until {node} has started")
             } else {
-                format!("start-node {node}, which says why if it fails")
+                advice!(
+                    "{}, which says why if it fails",
+                    Runbook::StartNode.on(node)
+                )
             };
         };
         let startup = self.model.start_of(self.host, Program::Broker, self.now);
         match Runbook::fixing(diagnosis.fault) {
-            Some(runbook) => format!("{runbook} {node}"),
-            None => startup.advice(&diagnosis),
+            Some(runbook) => advice!("{runbook} {node}"),
+            None => repairs::of_start(startup, &diagnosis),
         }
     }
 
     /// What to do first about a state from which a runbook cannot start.
-    pub(super) fn first(self) -> String {
+    pub(super) fn first(self) -> Advice {
         let (node, host) = (self.node, &self.host.name);
         match self.state {
-            NodeState::Running => format!("stop it first: stop-node {node}"),
-            NodeState::AppStopped => format!("start its app: start-app {node}"),
-            NodeState::Down => format!("start its Erlang VM first: start-node {node}"),
+            NodeState::Running => advice!("stop it first: {}", Runbook::StopNode.on(node)),
+            NodeState::AppStopped => advice!("start its app: {}", Runbook::StartApp.on(node)),
+            NodeState::Down => {
+                advice!("start its Erlang VM first: {}", Runbook::StartNode.on(node))
+            }
             NodeState::Unreachable => aiming(
                 self.model,
                 format!("restore {host} or the connection to it first"),
             ),
             NodeState::Starting | NodeState::Restarting => self.lets_it_start(),
-            NodeState::Hung => format!("kill its process: stop-node {node} --kill"),
+            NodeState::Hung => advice!(
+                "kill its process: {}",
+                Runbook::StopNode.on(node).flag("kill")
+            ),
             NodeState::NotRunning | NodeState::Unknown => {
-                format!(
+                advice!(
                     "find out its state first: check the sources of {host} in {}",
                     self.model.aim.quoted(Rmqtop::Status)
                 )

@@ -1,13 +1,15 @@
 //! The short form of a plan: what happens, what is lost, warnings, interruptions and steps, in that order. It also says
 //! how much a person has to type. The console and the terminal lay it out through `view::summary`.
 
+use super::advice::Advice;
 use super::checks::{LOSS_ACCEPTED, LOSSES, NO_DISRUPTION_LOSS, NO_SIDE_LOSS, QUEUE_ROOM};
 use super::draft::{Draft, Stage};
 use super::effect::{Effect, Kind, Weight};
 use super::export::word;
 use super::harm::Assessment;
-use super::plan::{Plan, Preflight, Refusal, Step, Verdict};
+use super::plan::{Plan, Preflight, Step, Verdict};
 use super::question::Question;
+use super::refused::Refused;
 use super::rotation;
 use super::written::Written;
 use crate::action::{Runbook, Tier};
@@ -287,13 +289,13 @@ fn steps(plan: &Plan, stage: Option<&Stage>) -> Vec<(usize, usize, String)> {
 }
 
 /// A refusal, without the checks that passed.
-pub fn refusal(refusal: &Refusal) -> String {
+pub fn refusal(refusal: &Refused) -> String {
     let mut text = Written::default();
     text.line(format_args!(
         "refused: {}: {}",
         refusal.action, refusal.reason
     ));
-    text.each("instead: ", &refusal.instead);
+    text.each("instead: ", refusal.instead.as_ref().map(Advice::words));
     for check in refusal.preflight.iter().filter(|check| !check.is_quiet()) {
         let evidence = check.evidence.iter().map(String::as_str);
         let evidence: Vec<&str> = evidence.filter(|line| *line != refusal.reason).collect();

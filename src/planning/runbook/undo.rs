@@ -8,7 +8,6 @@ pub(super) use opposite::with_old_state;
 use super::declared_bindings;
 use super::prelude::*;
 use super::request::{Expected, Proof, path};
-use crate::action::Runbook;
 use crate::model::definitions::{Definitions, Object, Part};
 use crate::model::fate::route_change::Edit;
 use crate::model::name::RunId;
@@ -73,11 +72,11 @@ pub(super) fn from_edits(vhost: &VhostName, edits: Vec<Edit>) -> Option<Action> 
     }
 }
 
-pub(super) fn changed_since(action: &Action, what: &str) -> Refusal {
-    Refusal {
+pub(super) fn changed_since(action: &Action, what: &str) -> Refused {
+    Refused {
         instead: Some(
             "take that change back first, or make the change that you want with its own runbook"
-                .to_owned(),
+                .into(),
         ),
         ..Checks::new(action).refused(format!("that would overwrite a later change: {what}"))
     }
@@ -221,9 +220,9 @@ impl<'a> WayBack<'a> {
     }
 
     /// Refuses if somebody has changed, or built on, what the run made.
-    pub fn check(&self, model: &Model, now: Moment) -> Result<(), Refusal> {
+    pub fn check(&self, model: &Model, now: Moment) -> Result<(), Refused> {
         for guard in self.guards() {
-            let answer = guard.ask(model, now);
+            let answer = guard.evaluate(model, now);
             if answer.verdict == Verdict::Failed {
                 return Err(changed_since(
                     &self.action,

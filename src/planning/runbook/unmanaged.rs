@@ -41,7 +41,7 @@ pub(super) fn reload_by_hand(model: &Model, steps: &mut [Step], now: Moment) {
 }
 
 /// The answer that forbids `steps`, if one of them commands such a service.
-pub(super) fn forbids(model: &Model, steps: &[Step], now: Moment) -> Option<Answer> {
+pub(super) fn forbids(model: &Model, steps: &[Step], now: Moment) -> Option<Judgement> {
     steps.iter().find_map(|step| {
         let host = model.inventory.host(&step.host)?;
         let names = commanded(step.change.as_ref()?);
@@ -69,7 +69,12 @@ fn lacks_systemd(model: &Model, host: &HostEntry, now: Moment) -> bool {
 }
 
 /// The answer that forbids relying on the service of this program, if it is of no use.
-pub(super) fn of(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Option<Answer> {
+pub(super) fn of(
+    model: &Model,
+    host: &HostEntry,
+    program: Front,
+    now: Moment,
+) -> Option<Judgement> {
     Some(state(model, &host.name, program, now)?.answer(host, program))
 }
 
@@ -128,7 +133,7 @@ fn haproxy_is_there(model: &Model, host: &HostName, now: Moment) -> bool {
 }
 
 impl Unmanaged {
-    fn answer(self, host: &HostEntry, program: Front) -> Answer {
+    fn answer(self, host: &HostEntry, program: Front) -> Judgement {
         let (on, service) = (&host.name, host.services.of(program));
         let noun = host.services.noun_of(service);
         let orders = match program {

@@ -132,9 +132,9 @@ fn streams_question(
 }
 
 /// Whether clients can connect, as the Overview says it.
-pub(super) fn path_open(model: &Model, now: Moment) -> Answer {
+pub(super) fn path_open(model: &Model, now: Moment) -> Judgement {
     let doors = model.reach(&Without::default(), now).into_iter();
-    Answer::gravest(doors.map(|door| match door {
+    Judgement::gravest(doors.map(|door| match door {
         Reach::Open(_) => yes(door.to_string()),
         // HAProxy's checks and VRRP need a few seconds.
         Reach::Shut(_) => no(door.to_string()).passing(),
@@ -149,7 +149,11 @@ fn named(queues: &[QueueId], noun: &str, state: &str) -> Option<String> {
 }
 
 /// Whether every queue of the census still works.
-pub(super) fn queues_kept(census: &Census, model: &Model, now: Moment) -> Result<Answer, String> {
+pub(super) fn queues_kept(
+    census: &Census,
+    model: &Model,
+    now: Moment,
+) -> Result<Judgement, String> {
     if census.len() == 0 {
         return census.gap.clone().map_or_else(
             || Ok(moot("there is no running durable queue to compare")),
@@ -168,7 +172,7 @@ pub(super) fn queues_kept(census: &Census, model: &Model, now: Moment) -> Result
         .chain(named(&casualties.down, "durable queue", "down"))
         .collect();
     if !lines.is_empty() {
-        return Ok(Answer {
+        return Ok(Judgement {
             may_pass: casualties.gone.is_empty(),
             ..no(lines)
         });
@@ -189,14 +193,14 @@ pub(super) fn streams_kept(
     StreamCensus { by, census }: &StreamCensus,
     model: &Model,
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     if let Some(gap) = &census.gap {
         return Err(gap.clone());
     }
     Ok(judge_streams(census, model.streams_of(by, now)?))
 }
 
-fn judge_streams(census: &Census, report: &StreamReport) -> Answer {
+fn judge_streams(census: &Census, report: &StreamReport) -> Judgement {
     if report.listed.is_none() {
         return no("the stream coordinator has no leader, so no client can open a stream")
             .passing();

@@ -5,7 +5,7 @@ use super::record::{Review, RunRecord};
 use crate::action::{Action, Tier};
 use crate::model::withheld::Withheld;
 use crate::model::words::count;
-use crate::runbook::difference::Difference;
+use crate::runbook::difference::{self, Difference};
 use crate::runbook::draft::Proposal;
 use crate::runbook::effect::Effect;
 use crate::runbook::fence::Attestation;
@@ -85,6 +85,21 @@ impl PlanOffer {
             proposal,
             origin,
             differences: Vec::new(),
+        }
+    }
+
+    /// The offer that follows this confirmed one, given a `fresh` plan and the lines in which their bases differ.
+    #[must_use]
+    pub fn renewed(&self, mut fresh: Proposal, cluster_changes: Vec<String>) -> Self {
+        let mut differences = difference::between(&self.proposal, &fresh);
+        differences.extend(cluster_changes.into_iter().map(Difference::Cluster));
+        if differences.is_empty() {
+            fresh.plan = difference::reconcile(self.proposal.plan.clone(), fresh.plan);
+        }
+        Self {
+            proposal: fresh,
+            origin: self.origin.clone(),
+            differences,
         }
     }
 

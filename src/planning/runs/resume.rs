@@ -86,8 +86,8 @@ fn strangers(plan: &Plan, was: &Basis<'_>, model: &Model, now: Moment) -> Vec<St
 /// reverted it. The steps in between are repeated, and find that they are done.
 pub fn first(record: &RunRecord, model: &Model, now: Moment) -> usize {
     let steps = &record.plan.steps;
-    let holds = |probe: &Question| probe.ask(model, now).holds();
-    let lacks = |probe: &&Question| probe.ask(model, now).verdict == Verdict::Failed;
+    let holds = |probe: &Question| probe.evaluate(model, now).holds();
+    let lacks = |probe: &&Question| probe.evaluate(model, now).verdict == Verdict::Failed;
     let undone = |at: usize| {
         let step = steps.get(at)?;
         if step.after.iter().all(holds) {
@@ -166,8 +166,9 @@ pub fn left(record: &RunRecord, model: &Model, now: Moment) -> Vec<String> {
                 .after
                 .iter()
                 .filter(|_| is_due && !planned.is_verification());
-            lines
-                .extend(probes.map(|probe| format!("     now: {}", probe.ask(model, now).words())));
+            lines.extend(
+                probes.map(|probe| format!("     now: {}", probe.evaluate(model, now).words())),
+            );
             lines
         })
         .collect()

@@ -18,8 +18,8 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
+use crate::runbook::advice::Suggestion;
 use crate::runbook::spec::{Group, RunbookSpec};
-use crate::runbook::suggestion::Suggestion;
 use crokey::key;
 
 /// The result of a key in a menu.

@@ -27,7 +27,7 @@ impl App {
         press: KeyPress,
         now: Moment,
     ) -> Option<Vec<Effect>> {
-        let is_refusal = matches!(self.modals.last()?, Modal::Refused(..));
+        let is_refusal = self.modals.last()?.is_refusal();
         let command = self.command_for(press.chord, now)?;
         if is_refusal && let Some(effects) = self.refusal_key(command, now) {
             return Some(effects);
@@ -66,7 +66,7 @@ impl App {
                 self.set_filter("");
                 return Some(Vec::new());
             }
-            (Command::Open, Modal::Run(..) | Modal::Refused(..)) => {
+            (Command::Open, Modal::Run(..) | Modal::Refused(..) | Modal::Advised(..)) => {
                 self.shows_commands = !self.shows_commands;
                 return Some(Vec::new());
             }

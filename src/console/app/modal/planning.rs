@@ -2,7 +2,7 @@
 
 use super::confirm::Confirm;
 use super::form::Form;
-use super::{Modal, Scroll, Surveying};
+use super::{Modal, Surveying};
 use crate::action::{Action, Runbook};
 use crate::app::App;
 use crate::app::effect::Effect;
@@ -12,7 +12,7 @@ use crate::guard::{Confirmation, Execute};
 use crate::model::moment::Moment;
 use crate::runbook::fence::{Attestation, Fence};
 use crate::runbook::loss::Consent;
-use crate::runbook::plan::Refusal;
+use crate::runbook::refused::Refused;
 use crate::runbook::spec::RunbookSpec;
 use crate::runs::offer::PlanOffer;
 
@@ -65,7 +65,7 @@ impl App {
     pub(in crate::app) fn planned(
         &mut self,
         ticket: Ticket,
-        answer: Result<PlanOffer, Refusal>,
+        answer: Result<PlanOffer, Refused>,
         now: Moment,
     ) -> Vec<Effect> {
         if !self.end_survey(ticket) {
@@ -82,7 +82,7 @@ impl App {
                 return self.execute(proposal.plan, confirmation);
             }
             Ok(offer) => Modal::Confirm(Box::new(Confirm::offering(offer, &self.model, now))),
-            Err(refusal) => Modal::Refused(Box::new(refusal), Scroll::default()),
+            Err(refused) => Modal::refusing(refused),
         };
         self.modals.push(modal);
         Vec::new()

@@ -1,8 +1,8 @@
 //! Leads from a confirmation to its run. The engine plans again first, while the confirmed plan stays below, so that a
 //! refusal or a cancelled wait loses nothing that was typed.
 
+use super::Modal;
 use super::confirm::{Confirm, Purpose};
-use super::{Modal, Scroll};
 use crate::app::App;
 use crate::app::effect::{Effect, Recheck};
 use crate::app::msg::Proposed;
@@ -49,9 +49,8 @@ impl App {
         }
         let mut offer = match *answer {
             Ok(offer) => offer,
-            Err(refusal) => {
-                self.modals
-                    .push(Modal::Refused(Box::new(refusal), Scroll::default()));
+            Err(refused) => {
+                self.modals.push(Modal::refusing(refused));
                 self.say(
                     Tone::Refused,
                     "the confirmed plan is kept for another try",

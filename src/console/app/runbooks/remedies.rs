@@ -7,13 +7,14 @@ use crate::app::effect::Effect;
 use crate::app::modal::Modal;
 use crate::app::modal::form::Form;
 use crate::app::notice::Tone;
+use crate::findings::Remedy;
 use crate::findings::draft::{Draft, Evidence, Step};
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::subject::Subject;
+use crate::runbook::advice::Suggestion;
 use crate::runbook::loss::Consent;
 use crate::runbook::rights;
-use crate::runbook::suggestion::Suggestion;
 use std::fmt;
 
 /// What the key for a fix leads to.
@@ -35,21 +36,16 @@ impl Fix {
 impl fmt::Display for Fix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Runbook(suggestion) => suggestion.fmt(f),
+            Self::Runbook(suggestion) => f.write_str(&suggestion.label()),
             Self::Resume(_) => f.write_str(self.name()),
         }
     }
 }
 
 impl App {
-    /// The runbooks in `advice` that this session may plan.
-    fn suggestions(&self, advice: &str) -> Vec<Suggestion> {
-        if self.forbids_any().is_some() {
-            return Vec::new();
-        }
-        let mut found = Suggestion::all_in(advice, &self.model);
-        found.retain(|found| rights::unavailable(found.runbook.spec(), &self.model).is_none());
-        found
+    fn may_plan(&self, suggestion: &Suggestion) -> bool {
+        self.forbids_any().is_none()
+            && rights::unavailable(suggestion.runbook.spec(), &self.model).is_none()
     }
 
     /// The runbook of a finding, or else the first that its steps name.
@@ -62,15 +58,11 @@ impl App {
             .causes
             .iter()
             .filter_map(|cause| cause.step.as_ref());
-        let advice = steps.chain(of_evidence).filter_map(|step| match step {
-            Step::Run(remedy, _) => Some(remedy.to_string()),
-            Step::Manual(words) => Some(words.clone()),
-            Step::Wait(_) => None,
-        });
-        let own = finding.command().map(|remedy| remedy.to_string());
-        own.into_iter()
-            .chain(advice)
-            .find_map(|words| self.suggestions(&words).into_iter().next())
+        let command = finding.command();
+        let own = command.iter().map(Remedy::suggestion);
+        own.chain(steps.chain(of_evidence).flat_map(Step::runbooks))
+            .find(|suggestion| self.may_plan(suggestion))
+            .cloned()
     }
 
     /// The remedy of a finding, or of the worst one about a thing. The clients stand for the whole cluster.
@@ -123,17 +115,18 @@ impl App {
 
     /// What the open refusal suggests, and the index of the selected one.
     pub(crate) fn alternatives(&self) -> (Vec<Suggestion>, usize) {
-        let Some(Modal::Refused(refusal, _)) = self.modals.last() else {
+        let Some(Modal::Advised(advised, _)) = self.modals.last() else {
             return (Vec::new(), 0);
         };
-        let found = self.suggestions(refusal.instead.as_deref().unwrap_or_default());
+        let mut found = advised.runbooks.clone();
+        found.retain(|suggestion| self.may_plan(suggestion));
         let selected = self.alternative.checked_rem(found.len()).unwrap_or(0);
         (found, selected)
     }
 
     /// What the key for a fix would plan.
     pub(crate) fn fix(&self, now: Moment) -> Option<Fix> {
-        if let Some(Modal::Refused(..)) = self.modals.last() {
+        if self.modals.last().is_some_and(Modal::is_refusal) {
             let (found, selected) = self.alternatives();
             return found.into_iter().nth(selected).map(Fix::Runbook);
         }

@@ -12,6 +12,7 @@ use super::{Lines, scrolled, width};
 use crate::app::modal::Scroll;
 use crate::model::format;
 use crate::runbook::plan::{Plan, Preflight, Refusal, Step};
+use crate::runbook::side_effects::is_refused_for_loss;
 use crate::runbook::summary::{Summary, Topic};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -150,7 +151,7 @@ fn alternatives(scene: &Scene<'_>) -> Lines {
         };
         vec![
             scene.span(Role::Accent, format!("  {}", scene.app.with_keys(key))),
-            scene.span_raw(role, format!(" {verb} {suggestion}")),
+            scene.span_raw(role, format!(" {verb} {}", suggestion.label())),
         ]
     });
     rows.collect()
@@ -199,7 +200,7 @@ pub fn refusal(
     ];
     let mut inside = paint::frame(buf, at, scene, Role::Frame, title);
     let last = paint::line(inside, inside.height.saturating_sub(1));
-    let hint = if refusal.is_for_side_effects() {
+    let hint = if is_refused_for_loss(&refusal.preflight) {
         "nothing was done  A accepts the loss  <poll> retries  <details> checks  esc goes back"
     } else {
         "nothing was done   <poll> tries again   <details> all checks   esc goes back"

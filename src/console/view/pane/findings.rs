@@ -16,7 +16,7 @@ use crate::app::App;
 use crate::app::list::Health;
 use crate::app::ranking::Line;
 use crate::app::views::FINDINGS;
-use crate::findings::draft::{Draft, Rule};
+use crate::findings::draft::{Draft, Rule, Step};
 use crate::findings::{Finding, Severity};
 use crate::model::format;
 use crate::model::moment::Moment;
@@ -345,7 +345,7 @@ fn details(finding: &Draft, is_selected: bool) -> Vec<(&'static str, String)> {
     }
     let remedy = finding.command().map(|command| command.to_string());
     let remedy = remedy
-        .or_else(|| finding.next_step().map(ToString::to_string))
+        .or_else(|| finding.next_step().map(Step::words))
         .or_else(|| Some(finding.rule.definition()?.next.to_owned()))
         .map(|it| ("remedy", it));
     [effect, cause, remedy].into_iter().flatten().collect()

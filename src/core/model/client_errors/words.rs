@@ -21,6 +21,16 @@ const BY_POLICY: [&str; 8] = [
     "x-delivery-limit",
 ];
 
+/// How the broker can be made to match what a client declares.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Redeclaration {
+    AsQuorumQueue,
+    ByPolicy,
+    WithArgument,
+    NewQueue,
+    NewExchange,
+}
+
 /// An argument on which a client and the broker disagree; `None` is an absent value.
 struct Disagreement<'a> {
     argument: &'a str,
@@ -300,27 +310,38 @@ impl ClientError {
         }
     }
 
+    /// How the broker can follow a declaration that differs.
+    pub fn redeclaration(&self) -> Option<Redeclaration> {
+        Some(self.redeclaration_for(&self.disagreement()?))
+    }
+
+    fn redeclaration_for(&self, found: &Disagreement<'_>) -> Redeclaration {
+        match (found.argument, found.declared, found.current) {
+            ("x-queue-type", Some("quorum"), _) => Redeclaration::AsQuorumQueue,
+            (argument, _, None) if BY_POLICY.contains(&argument) => Redeclaration::ByPolicy,
+            _ if self.queue.is_none() => Redeclaration::NewExchange,
+            (argument, ..) if argument.starts_with("x-") && argument != "x-queue-type" => {
+                Redeclaration::WithArgument
+            }
+            _ => Redeclaration::NewQueue,
+        }
+    }
+
     fn redeclare(&self) -> String {
         let object = self.object();
         let Some(it) = self.disagreement() else {
             return format!("change the application to declare {object} as it is, or roll it back");
         };
-        let otherwise = match (it.argument, it.declared, it.current) {
-            ("x-queue-type", Some("quorum"), _) => "migrate the queue with quorum-migrate",
-            (argument, _, None) if BY_POLICY.contains(&argument) => {
-                "set it in a policy (policy-set), not in the declaration"
-            }
-            (argument, ..)
-                if self.queue.is_some()
-                    && argument.starts_with("x-")
-                    && argument != "x-queue-type" =>
-            {
-                "give the queue that argument with queue-redeclare"
-            }
-            _ if self.queue.is_some() => {
+        let otherwise = match self.redeclaration_for(&it) {
+            Redeclaration::AsQuorumQueue => "migrate the queue with quorum-migrate",
+            Redeclaration::ByPolicy => "set it in a policy (policy-set), not in the declaration",
+            Redeclaration::WithArgument => "give the queue that argument with queue-redeclare",
+            Redeclaration::NewQueue => {
                 "declare a queue with a new name (queue-declare), and move the messages there (queue-move)"
             }
-            _ => "declare one with a new name, and bind it like the old one",
+            Redeclaration::NewExchange => {
+                "declare one with a new name, and bind it like the old one"
+            }
         };
         format!(
             "change the application to declare {object} {}, or roll it back; if the change is wanted, {otherwise}",

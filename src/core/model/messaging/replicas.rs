@@ -8,7 +8,6 @@ use crate::model::moment::Moment;
 use crate::model::name::{DataPath, NodeName, QueueName, VhostName};
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
-use crate::model::releases::Feature;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -231,24 +230,5 @@ impl Model {
         }
         offline.retain(|node, _| self.hosts_replicas(node, now));
         offline
-    }
-
-    /// The last resort for queues whose majority cannot return, as a manual step.
-    pub fn rescue_on(&self, survivor: &NodeName, lost: &NodeName, now: Moment) -> String {
-        let version = self.capability(now).version;
-        if version.is_some_and(|it| !it.has(Feature::ForcedQuorum)) {
-            return format!(
-                "this release cannot force-shrink to one replica: keep the data of {survivor}, and \
-                 restore the data directory of {lost} from a backup"
-            );
-        }
-        format!(
-            "copy the data directory of {survivor}, and run on its host, for each of these \
-             queues: `rabbitmqctl eval \
-             'rabbit_quorum_queue:force_shrink_member_to_current_member(<<\"VHOST\">>, \
-             <<\"QUEUE\">>).'` (its newest messages may be missing); then {}, once that member \
-             runs",
-            self.aim.run(format!("quorum-grow {lost}"))
-        )
     }
 }

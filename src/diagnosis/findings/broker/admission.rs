@@ -10,7 +10,6 @@ use super::vhost;
 use crate::action::Runbook;
 use crate::findings::draft::{Draft, Root, Rule};
 use crate::findings::front::canary::certificate;
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::collections::IntoTree;
@@ -18,6 +17,7 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::path::KnownServer;
 use crate::model::subject::Subject;
+use crate::runbook::advice::Suggestion;
 use std::collections::BTreeSet;
 
 /// The finding that says why this member turns away the clients of its load balancers.
@@ -58,10 +58,13 @@ fn can_set_servers(model: &Model) -> bool {
     balancers.all(|(host, entry)| model.takes_commands(host) && entry.socket.is_some())
 }
 
-/// The servers as an argument of `lb-server`.
-pub(super) fn names(servers: &[KnownServer<'_>]) -> String {
+/// The command that puts these servers into a state.
+pub(super) fn set_servers(servers: &[KnownServer<'_>], state: &str) -> Suggestion {
     let names: BTreeSet<&str> = servers.iter().map(|it| it.server.name.as_str()).into_set();
-    quoted(&Vec::from_iter(names).join(","))
+    Runbook::LbServer
+        .command()
+        .word(Vec::from_iter(names).join(","))
+        .word(state)
 }
 
 /// Offers to take the member's servers out while that helps clients, and otherwise adds the `repair`.
@@ -91,14 +94,14 @@ pub(in crate::findings) fn remedied(
         });
         return repair(finding.evidence(by_hand));
     }
-    let names = names(&used);
+
     finding
         .causes([format!(
             "first take its server out, so that clients reach the other members; {} then names \
              the repair",
             model.aim.quoted(Rmqtop::Check)
         )])
-        .answered_with(Runbook::LbServer, format!("{names} drain"))
+        .answered_by(set_servers(&used, "drain"))
 }
 
 /// The findings that explain this one, if they are reported: a member without descriptors also fails its

@@ -4,9 +4,9 @@
 mod filling;
 
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
-use crate::model::aim::Rmqtop;
 use crate::model::alarm::{Alarm, AlarmLimit, Resource};
 use crate::model::broker::{QueueRow, QueueType};
 use crate::model::collections::Ordered;
@@ -97,38 +97,40 @@ fn answered(model: &Model, alarm: &Alarm, finding: Draft, now: Moment) -> Draft 
         (_, Some(limit)) if is_reached => {
             let look = (finding.causes.is_empty() && alarm.resource == Resource::Memory)
                 .then(|| Cause::not_known("the node's details show what uses its memory"));
-            let arguments = format!("{node} {limit}");
+
             return finding
                 .causes(look)
-                .answered_with(Runbook::AlarmRelief, arguments);
+                .answered_by(Runbook::AlarmRelief.on(node).word(limit));
         }
         (_, None) if is_explained => return finding,
         (_, Some(AlarmLimit::Memory(percent))) if is_explained => {
-            format!("`rabbitmqctl set_vm_memory_high_watermark 0.{percent}` on {on} buys time")
+            advice!("`rabbitmqctl set_vm_memory_high_watermark 0.{percent}` on {on} buys time")
         }
         (_, Some(AlarmLimit::Disk(limit))) => {
-            format!("`rabbitmqctl set_disk_free_limit {limit}` on {on}")
+            advice!("`rabbitmqctl set_disk_free_limit {limit}` on {on}")
         }
-        (_, Some(AlarmLimit::Memory(percent))) => format!(
+        (_, Some(AlarmLimit::Memory(percent))) => advice!(
             "let consumers drain the deepest queues; `rabbitmqctl set_vm_memory_high_watermark \
              0.{percent}` on {on} buys time"
         ),
         (Resource::Memory, None) => "let consumers \
                                      drain the deepest queues, or give the host more memory; the \
                                      node's details show what uses it"
-            .to_owned(),
-        (Resource::Disk, None) => format!(
-            "free space on the disk of its data directory on {on} (`du -xh -d 3 -t 100M /var` shows \
-             what takes it), but delete nothing in that directory; if only the limit is too high, {}",
+            .into(),
+        (Resource::Disk, None) => advice!(
+            "free space on the disk of its data directory on {on} (`du -xh -d 3 -t 100M /var` \
+             shows what takes it), but delete nothing in that directory; if only the limit is too \
+             high, {}",
             if is_reached {
-                model
-                    .aim
-                    .quoted(Rmqtop::plan(format!("alarm-relief {node} disk=SIZE")))
+                Runbook::AlarmRelief
+                    .on(node)
+                    .placeholder("disk=SIZE")
+                    .plan(&model.aim)
             } else {
-                "`rabbitmqctl set_disk_free_limit SIZE` there".to_owned()
+                "`rabbitmqctl set_disk_free_limit SIZE` there".into()
             }
         ),
-        (Resource::Other(_), None) => format!(
+        (Resource::Other(_), None) => advice!(
             "`rabbitmq-diagnostics alarms` on {on} names what has run out; if it is file \
              descriptors, stop the application that leaks connections"
         ),

@@ -1,6 +1,7 @@
 //! Owns N7: a member is near an Erlang VM limit, and will refuse clients when it reaches it;
 //! and N8: it will soon run out of memory, disk space or file descriptors at its current rate.
 
+use crate::advice;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, Step, define_check};
 use crate::model::Model;
 use crate::model::flow::Series;
@@ -115,11 +116,11 @@ fn near(model: &Model, view: &NodeView<'_>, now: Moment) -> Vec<Draft> {
         .host
         .and_then(|host| host.services.containers.broker.as_ref());
     let raise = if let Some(container) = container {
-        Step::Manual(format!(
+        Step::Manual(advice!(
             "recreate the container {container} with a higher `--ulimit nofile`"
         ))
     } else {
-        Step::Manual(format!(
+        Step::Manual(advice!(
             "raise `LimitNOFILE` of {service} (`systemctl edit`), then restart the node"
         ))
     };

@@ -2,9 +2,9 @@
 //! findings about memory and slow members.
 
 use crate::action::Runbook;
-use crate::findings::draft::{Cause, Remedy};
+use crate::advice;
+use crate::findings::draft::Cause;
 use crate::findings::next::on_cluster;
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::format::bytes;
 use crate::model::moment::Moment;
@@ -12,6 +12,7 @@ use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
 use crate::model::usage::{Figure, Part, UsageRow};
 use crate::model::words::count;
+use crate::runbook::advice::Advice;
 
 /// With less of a member's work, in percent, it is one of many.
 const LION_SHARE: f64 = 35.0;
@@ -64,12 +65,10 @@ pub(super) fn holding(model: &Model, row: &UsageRow) -> Cause {
     let about = if is_least { "at least" } else { "about" };
     let held = format!("{} holds {about} {}", who(row), bytes(memory));
     let close = match row.largest.as_ref().filter(|(own, _)| *own >= memory / 2) {
-        Some((_, connection)) => on_cluster(
-            model,
-            Remedy::from(Runbook::ConnectionClose).with(quoted(connection.as_str())),
-        )
-        .to_string(),
-        None => "restarting it".to_owned(),
+        Some((_, connection)) => {
+            on_cluster(model, Runbook::ConnectionClose.command().word(connection)).into()
+        }
+        None => Advice::from("restarting it"),
     };
     match row.figures.count(Figure::Uncommitted) {
         _ if !row.is_application() => Cause::from(format!("{held}{}", doing(row)))
@@ -80,15 +79,17 @@ pub(super) fn holding(model: &Model, row: &UsageRow) -> Cause {
                  longer needs",
             )
         }
-        0 => Cause::from(format!("{held}{}", doing(row))).then(format!(
-            "{close} frees that; then make it close what it opens, and read what it subscribes to"
+        0 => Cause::from(format!("{held}{}", doing(row))).then(advice!(
+            "{} frees that; then make it close what it opens, and read what it subscribes to",
+            close
         )),
         open => Cause::from(format!(
             "{held}: {} in an open transaction",
             count(open, "message")
         ))
-        .then(format!(
-            "{close} frees that, and discards those messages; then make it commit sooner"
+        .then(advice!(
+            "{} frees that, and discards those messages; then make it commit sooner",
+            close
         )),
     }
 }

@@ -110,7 +110,9 @@ fn reported(model: &Model, now: Moment) -> Option<Draft> {
              the changes made on each side are never merged",
         ]);
     Some(match trust {
-        Some(trust) => finding.answered_with(Runbook::RecoverPartition, format!("--trust {trust}")),
+        Some(trust) => {
+            finding.answered_by(Runbook::RecoverPartition.command().option("trust", trust))
+        }
         None => finding,
     })
 }

@@ -1,6 +1,5 @@
 //! N13: a node with another name runs on a member's host.
 
-use crate::action::Runbook;
 use crate::findings::draft::{Check, Draft, Remedy, Rule, Severity, define_check};
 use crate::model::Model;
 use crate::model::moment::Moment;
@@ -81,8 +80,7 @@ fn finding(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Draft> {
         ));
     Some(match server {
         Some(server) => {
-            let remedy = Remedy::from(Runbook::LbServer)
-                .with(format!("{} maint", super::admission::names(&used)));
+            let remedy = Remedy::from(super::admission::set_servers(&used, "maint"));
             finding.answered_by(remedy.or_by_hand(format!(
                 "until then, `set server BACKEND/{} state maint` on the runtime socket of each HAProxy",
                 server.name

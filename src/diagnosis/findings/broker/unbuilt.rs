@@ -53,7 +53,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
     let finding =
         Draft::new(Rule::N15, Severity::Critical, model.subject(), title).evidence(evidence);
     vec![if nodes.iter().any(NodeView::lacks_broker) {
-        finding.answered_with(Runbook::Bootstrap, "--install".to_owned())
+        finding.answered_by(Runbook::Bootstrap.command().flag("install"))
     } else {
         finding.answered_by(Runbook::Bootstrap)
     }]

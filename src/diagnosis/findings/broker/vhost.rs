@@ -2,6 +2,7 @@
 
 use super::admission;
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Cause, Check, Draft, Remedy, Root, Rule, Severity, define_check};
 use crate::findings::next;
 use crate::invocation::quoted;
@@ -35,7 +36,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
             [one] => format!("the virtual host {one} is stopped on {node}"),
             several => format!("the virtual hosts {} are stopped on {node}", some(several)),
         };
-        let first = quoted(down_on(model, node, now).first()?.0.as_str());
+        let first = down_on(model, node, now).first()?.0.to_string();
         let finding = Draft::new(
             Rule::Q6,
             Severity::Critical,
@@ -55,7 +56,7 @@ fn advised(
     now: Moment,
     finding: Draft,
 ) -> Draft {
-    let (on, arguments) = (&host.name, format!("{vhost} --on {node}"));
+    let on = &host.name;
     let foreign = model.admission(on, now).and_then(|it| it.foreign.as_ref());
     let cause = match foreign {
         Some(file) => format!(
@@ -69,13 +70,13 @@ fn advised(
         ),
     };
     admission::remedied(model, node, now, finding.causes([cause]), |finding| {
-        let restart = format!("rabbitmqctl restart_vhost -p {vhost}");
+        let restart = format!("rabbitmqctl restart_vhost -p {}", quoted(vhost));
         let restart = format!("{} on {on}", host.services.tool(&restart));
-        let start = Remedy::from(Runbook::VhostStart).with(arguments);
+        let start = Remedy::from(Runbook::VhostStart.command().word(vhost).option("on", node));
         let start = start.or_by_hand(restart);
         if let Some(file) = foreign {
             let (account, stores) = (&file.account, quoted(file.stores.as_str()));
-            finding.step(format!(
+            finding.step(advice!(
                 "`chown -R {account}: {stores}` on {on}, then {}",
                 next::on_cluster(model, start)
             ))

@@ -1,6 +1,8 @@
 //! What the samples of a queue show: Q13 (it is full) and Q14 (its dead letters are stuck).
 
 use super::drain;
+use crate::action::Runbook;
+use crate::advice;
 use crate::findings::accepted::capped;
 use crate::findings::draft::{Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
@@ -109,18 +111,21 @@ fn full(queue: &QueueFlow) -> Option<Draft> {
         .and_then(Value::as_u64)
         == most;
     let change = match &queue.policy {
-        _ if is_argument => format!("raise `x-{key}` in its application and with queue-redeclare"),
+        _ if is_argument => advice!(
+            "raise `x-{key}` in its application and with {}",
+            Runbook::QueueRedeclare.named()
+        ),
         Some(policy) => {
-            format!("raise `{key}` in the policy {policy}, or in an operator policy that is lower")
+            advice!("raise `{key}` in the policy {policy}, or in an operator policy that is lower")
         }
-        None => format!("raise `{key}` in its operator policy"),
+        None => advice!("raise `{key}` in its operator policy"),
     };
     let title = format!(
         "{} is full and refuses messages: its limit is {}",
         queue.name,
         by_length.or(by_size)?
     );
-    let step = format!("let its consumers catch up, or {change}");
+    let step = advice!("let its consumers catch up, or {}", change);
     Some(
         finding(Rule::Q13, queue, title)
             .step(step)

@@ -2,7 +2,6 @@
 
 use crate::action::Runbook;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::flow::{CHURN_MINUTES, ChannelUse, ConsumingClient};
 use crate::model::format::rate;
@@ -89,7 +88,7 @@ fn leak(model: &Model, usage: &ChannelUse) -> Option<Draft> {
         )])
         .evidence(whereabouts(model, std::slice::from_ref(client)))
         .also_about([client.identity(model).application])
-        .answered_with(Runbook::ConnectionClose, quoted(connection.as_str()))
+        .answered_by(Runbook::ConnectionClose.command().word(connection))
     })
 }
 

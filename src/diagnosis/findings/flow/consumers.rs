@@ -73,9 +73,6 @@ fn finding(model: &Model, queue: &QueueFlow) -> Option<Draft> {
                     .iter()
                     .map(|client| Subject::Connection(client.connection.clone())),
             )
-            .answered_with(
-                Runbook::ConnectionClose,
-                Vec::from_iter(connections).join(" "),
-            ),
+            .answered_by(Runbook::ConnectionClose.command().words(connections)),
     )
 }

@@ -3,7 +3,6 @@
 use crate::action::Runbook;
 use crate::findings::accepted::capped;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
-use crate::invocation::quoted;
 use crate::model::links::{Link, LinkKind};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
@@ -80,13 +79,11 @@ fn finding(links: &[&Link]) -> Option<Draft> {
     // A restart ends no alarm, and can delete the backlog of a link that is connected.
     let may_restart = link.node.is_some() && !links.iter().any(|it| it.is_connected());
     Some(match link.vhost.as_ref().filter(|_| may_restart) {
-        Some(vhost) => finding.answered_with(
-            Runbook::LinkRestart,
-            format!(
-                "{} --vhost {}",
-                quoted(name.as_str()),
-                quoted(vhost.0.as_str())
-            ),
+        Some(vhost) => finding.answered_by(
+            Runbook::LinkRestart
+                .command()
+                .word(name)
+                .option("vhost", &vhost.0),
         ),
         None => finding,
     })

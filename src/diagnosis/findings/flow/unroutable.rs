@@ -1,8 +1,9 @@
 //! Q11: messages are published, but no queue takes them.
 
 use super::clients::{describe, whereabouts};
+use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::activity::Target;
 use crate::model::broker::Policy;
@@ -18,8 +19,8 @@ use crate::model::observation::SourceKind;
 use crate::model::policy::pattern::Pattern;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
-
 use crate::model::words::{count, some};
+use crate::runbook::advice::Advice;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -256,26 +257,27 @@ fn finding(
         .evidence(publishers)
 }
 
-fn step(model: &Model, exchange: &ExchangeFlow, severity: Severity) -> String {
-    let vhost = Some(exchange.vhost.0.as_str()).filter(|it| *it != "/");
-    let vhost = vhost
-        .map(|it| format!(" --vhost {}", quoted(it)))
-        .unwrap_or_default();
+fn step(model: &Model, exchange: &ExchangeFlow, severity: Severity) -> Advice {
+    let bind = Runbook::Bind
+        .command()
+        .word(&exchange.name)
+        .left_open("--to QUEUE --key KEY");
     match severity {
-        Severity::Info => "nothing, unless somebody misses them".to_owned(),
-        _ if exchange.kind == "headers" => format!(
-            "compare the publisher's headers, and their types, with the bindings: {} with `--header NAME=VALUE` shows why one misses",
+        Severity::Info => "nothing, unless somebody misses them".into(),
+        _ if exchange.kind == "headers" => advice!(
+            "compare the publisher's headers, and their types, with the bindings: {} with \
+             `--header NAME=VALUE` shows why one misses",
             model.aim.quoted(crate::model::aim::Rmqtop::Route)
         ),
         _ if exchange.name.is_empty() => {
-            "declare that queue (queue-declare), or correct the publisher's routing key".to_owned()
+            advice!(
+                "declare that queue ({}), or correct the publisher's routing key",
+                Runbook::QueueDeclare.named()
+            )
         }
-        Severity::Warning | Severity::Critical | Severity::Unknown => format!(
+        Severity::Warning | Severity::Critical | Severity::Unknown => advice!(
             "correct the publisher's routing key, or add the binding: {}",
-            model.aim.run(format!(
-                "bind {} --to QUEUE --key KEY{vhost}",
-                quoted(exchange.name.as_str())
-            ))
+            bind.in_vhost(exchange.vhost.0.as_str()).run(&model.aim)
         ),
     }
 }
@@ -384,9 +386,10 @@ fn lost_route(model: &Model, exchange: &ExchangeFlow, now: Moment) -> Option<Cau
                 "the policy {} outranks {}, which would give it an alternate exchange",
                 winner.name, hidden.name
             ))
-            .then(format!(
-                "add `alternate-exchange` to {}, or narrow its pattern (policy-set)",
-                winner.name
+            .then(advice!(
+                "add `alternate-exchange` to {}, or narrow its pattern ({})",
+                winner.name,
+                Runbook::PolicySet.named()
             )),
         );
     }
@@ -401,7 +404,10 @@ fn lost_route(model: &Model, exchange: &ExchangeFlow, now: Moment) -> Option<Cau
             "a federation link has lost its bindings here, as when the exchange is declared anew",
             "the downstream exchange has no binding either",
         )
-        .then("restart that link on the downstream cluster (link-restart)")
+        .then(advice!(
+            "restart that link on the downstream cluster ({})",
+            Runbook::LinkRestart.named()
+        ))
     })
 }
 

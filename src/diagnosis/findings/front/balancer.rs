@@ -6,6 +6,7 @@ pub(in crate::findings) mod door;
 
 use super::{server, vip};
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::broker::member;
 use crate::findings::draft::{
     Cause, Check, Draft, Evidence, Remedy, Root, Rule, Severity, Step, define_check,
@@ -217,7 +218,7 @@ fn explained(
             }
             finding.answered_by(service_runbook(host, Front::Haproxy, "restart"))
         }
-        Some(unit) if unit.is_up() => finding.evidence([Evidence::NoCause(Step::Manual(format!(
+        Some(unit) if unit.is_up() => finding.evidence([Evidence::NoCause(Step::Manual(advice!(
             "check whether HAProxy on {name} is stopping, or listens \
              elsewhere"
         )))]),
@@ -266,7 +267,7 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Draft> {
              one that it names is `disabled`",
             and(&names)
         )]),
-        (Some(_), []) => finding.evidence([Evidence::NoCause(Step::Manual(format!(
+        (Some(_), []) => finding.evidence([Evidence::NoCause(Step::Manual(advice!(
             "check whether haproxy.cfg on {name} has it, enabled, and \
              whether the statistics page hides it (`stats scope`)"
         )))]),
@@ -358,7 +359,7 @@ fn relieved(
     match other.filter(|_| is_open) {
         Some(other) => finding
             .evidence([format!("HAProxy on {other} has servers")])
-            .answered_with(Runbook::VipMove, format!("--to {other}")),
+            .answered_by(Runbook::VipMove.command().option("to", other)),
         None => Draft {
             runbook: server::way_in(model, &host.name, backend, now),
             ..finding
@@ -436,7 +437,7 @@ fn empty(
     let finding = relieved(model, host, backend, finding, now);
     let causes = cause::of_none_left(model, host, backend, now);
     Some(if causes.is_empty() && severity != Severity::Unknown {
-        finding.evidence([Evidence::NoCause(Step::Manual(format!(
+        finding.evidence([Evidence::NoCause(Step::Manual(advice!(
             "connect from {on} to the addresses of its servers"
         )))])
     } else {

@@ -9,6 +9,7 @@ mod port;
 pub(in crate::findings) mod trip;
 
 use super::balancer;
+use crate::advice;
 use crate::findings::broker::vhost;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, Step, define_check};
 use crate::model::Model;
@@ -255,7 +256,7 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<Cause> {
             format!("packets for {address} do not reach {holder}: an old ARP entry, or a firewall"),
             format!("HAProxy on {holder} logs this machine's connections to {address}"),
         ),
-        Step::Manual(format!(
+        Step::Manual(advice!(
             "`ip neigh show {address}` here should name the MAC address of {holder}"
         ))
         .into(),

@@ -2,6 +2,7 @@
 //! protocol), V4 (the holder of a VIP drops its packets) and D25 (the handshake fails on every path).
 
 use super::canary;
+use crate::advice;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, define_check};
 use crate::findings::next;
 use crate::model::Model;
@@ -68,7 +69,7 @@ fn dropped(model: &Model, vip: &VipView, now: Moment) -> Option<Draft> {
         ),
         "a client connects to the VIP",
     );
-    let step = format!(
+    let step = advice!(
         "remove `{keyword}` from keepalived.conf on {}; then {}, and the same on each standby",
         and(model.inventory.vrrp_hosts().map(|it| &it.name)),
         next::order(

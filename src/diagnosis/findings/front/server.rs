@@ -391,7 +391,7 @@ fn aside(model: &Model, seen: &Seen<'_>, now: Moment) -> Option<Draft> {
     };
     let may_serve = node.is_some_and(serves);
     Some(if may_serve && out.iter().all(is_settable) {
-        finding.answered_with(Runbook::LbServer, format!("{name} ready"))
+        finding.answered_by(Runbook::LbServer.command().word(&name).word("ready"))
     } else {
         finding.evidence(out.iter().filter_map(|sight| way_back(*sight)))
     })

@@ -6,7 +6,6 @@ use super::server::UNNOTICED;
 use crate::action::Runbook;
 use crate::findings::broker::admission;
 use crate::findings::draft::{Check, Draft, Remedy, Rule, Severity, define_check};
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::collections::IntoTree;
@@ -213,10 +212,8 @@ fn setting(servers: &[SideServer<'_>], state: &str) -> Remedy {
         "`set server NAME state {state}` on the runtime socket of each HAProxy, for {}",
         and(&names)
     );
-    let names = quoted(&Vec::from_iter(names).join(","));
-    Remedy::from(Runbook::LbServer)
-        .with(format!("{names} {state}"))
-        .or_by_hand(by_hand)
+    let names = Vec::from_iter(names).join(",");
+    Remedy::from(Runbook::LbServer.command().word(names).word(state)).or_by_hand(by_hand)
 }
 
 fn proxies(servers: &[SideServer<'_>]) -> String {

@@ -31,7 +31,7 @@ pub(super) fn own_step(model: &Model, finding: &Draft) -> Option<Step> {
 
 /// The step that `runbook` takes on a member.
 pub(in crate::findings) fn on_member(model: &Model, runbook: Runbook, node: &NodeName) -> Step {
-    step_for(model, Remedy::from(runbook).with(node.as_str()), Some(node))
+    step_for(model, runbook.on(node).into(), Some(node))
 }
 
 /// The step that `remedy` takes, which has all its arguments.
@@ -45,7 +45,7 @@ fn step_for(model: &Model, remedy: Remedy, node: Option<&NodeName>) -> Step {
     }
     let own = remedy.by_hand.clone();
     let step = own.or_else(|| member_by_hand(model, &remedy, node?));
-    Step::Manual(step.unwrap_or_else(|| by_hand(model, &remedy)))
+    step.unwrap_or_else(|| by_hand(model, &remedy)).into()
 }
 
 /// Whether nothing that is known rules the runbook out.

@@ -3,6 +3,7 @@
 
 use super::{access, names};
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Cause, Draft, Remedy, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
@@ -42,7 +43,7 @@ pub(super) fn explain(model: &Model, node: &NodeView<'_>, finding: &mut Draft, n
     finding.runbook = None;
     finding.drop_steps();
     finding.causes.insert(0, cause);
-    let step = Step::Manual(format!("{repair}; then {then}"));
+    let step = Step::Manual(advice!("{repair}; then {}", then));
     finding.causes.push(step.into());
 }
 

@@ -2,6 +2,7 @@
 
 use super::{borrowed, is_of_member, on_cluster};
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Draft, Evidence, Remedy, Rule, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
@@ -49,13 +50,13 @@ pub(super) fn step(model: &Model, finding: &Draft, all: &[Draft], now: Moment) -
         (Rule::D6, _) => borrowed(model, all, |rule| rule == Rule::H1)
             .or_else(|| no_holder(model, &finding.subject, now))?,
         (Rule::D18, _) => several_holders(model, &finding.subject, now)?,
-        (Rule::V3, _) => Step::Manual(format!(
+        (Rule::V3, _) => Step::Manual(advice!(
             "on {}, `ip address` shows who holds it; start keepalived and HAProxy where they are \
              stopped",
             and(model.inventory.vrrp_hosts().map(|it| &it.name))
         )),
         (Rule::H7, _) => proxy_header(model, now)?,
-        (Rule::D1, _) => Step::Manual(format!(
+        (Rule::D1, _) => Step::Manual(advice!(
             "let the load balancers reach {}: open its port in the firewall, or correct its \
              `server` line in haproxy.cfg and reload HAProxy; then {}",
             finding.subject.name(),
@@ -70,7 +71,7 @@ pub(super) fn step(model: &Model, finding: &Draft, all: &[Draft], now: Moment) -
         (Rule::D4, Some(host)) => no_server(model, host, finding, all),
         (Rule::H1, Some(host)) => balancer_down(model, host, now),
         (Rule::H3, Some(host)) => balancer_shut(model, host, now),
-        (Rule::D20, Some(host)) => Step::Manual(format!(
+        (Rule::D20, Some(host)) => Step::Manual(advice!(
             "on {}, correct `bind` or `maxconn` in haproxy.cfg, or open the client port in the \
              firewall; then {}",
             host.name,
@@ -90,13 +91,13 @@ pub(in crate::findings) fn order(
     if model.takes_commands(host) {
         return Step::Run(service_runbook(host, program, verb), model.aim.clone());
     }
-    Step::Manual(by_hand(host, program, verb))
+    Step::Manual(by_hand(host, program, verb).into())
 }
 
 /// The runbook that gives a program an order.
 pub(in crate::findings) fn service_runbook(host: &HostEntry, program: Front, verb: &str) -> Remedy {
-    let arguments = format!("{} {} {verb}", host.name, <&str>::from(program));
-    let remedy = Remedy::from(Runbook::Service).with(arguments);
+    let words = [host.name.as_str(), program.into(), verb];
+    let remedy = Remedy::from(Runbook::Service.command().words(words));
     remedy.or_by_hand(by_hand(host, program, verb))
 }
 
@@ -118,8 +119,8 @@ fn no_holder(model: &Model, vip: &Subject, now: Moment) -> Option<Step> {
     if hosts().all(|host| model.has_no_instance(&host.name, address, now)) {
         let edit = format!("add it to `virtual_ipaddress` in keepalived.conf on {names}");
         return Some(Step::Manual(match on_cluster(model, Runbook::VipDeploy) {
-            deploy @ Step::Run(..) => format!("{deploy}, or {edit}"),
-            Step::Manual(_) | Step::Wait(_) => format!("{edit}, and restart keepalived"),
+            deploy @ Step::Run(..) => advice!("{}, or {edit}", deploy),
+            Step::Manual(_) | Step::Wait(_) => advice!("{edit}, and restart keepalived"),
         }));
     }
     let has_lost_it = |host: &&HostEntry| {
@@ -138,7 +139,7 @@ fn no_holder(model: &Model, vip: &Subject, now: Moment) -> Option<Step> {
     if let Some(host) = hosts().find(is_stopped) {
         return Some(order(model, host, Front::Keepalived, "start"));
     }
-    Some(Step::Manual(format!(
+    Some(Step::Manual(advice!(
         "on {names}, fix what keepalived.conf tracks: run its check script by hand, and make sure \
          that its interface is up; keepalived then takes the VIP by itself"
     )))
@@ -153,11 +154,11 @@ fn several_holders(model: &Model, vip: &Subject, now: Moment) -> Option<Step> {
         report.is_some_and(|it| it.daemon.is_down()) || model.has_no_instance(host, address, now)
     };
     Some(match vip.holders.iter().find(is_stray) {
-        Some(host) => Step::Manual(format!(
+        Some(host) => Step::Manual(advice!(
             "remove {address} on {host} with `ip addr del`; then {}",
             model.aim.quoted(Rmqtop::Check)
         )),
-        None => Step::Manual(format!(
+        None => Step::Manual(advice!(
             "on {}, allow IP protocol 112 in the firewalls, and make the instances agree in \
              keepalived.conf ({} compares them); one host then gives the VIP up",
             and(&vip.holders),
@@ -185,9 +186,10 @@ fn proxy_header(model: &Model, now: Moment) -> Option<Step> {
     } else {
         ""
     };
-    Some(Step::Manual(format!(
-        "{edit} the `server` lines of haproxy.cfg on {}; then {reload}{others}",
-        and(hosts)
+    Some(Step::Manual(advice!(
+        "{edit} the `server` lines of haproxy.cfg on {}; then {}{others}",
+        and(hosts),
+        reload
     )))
 }
 
@@ -201,7 +203,7 @@ fn no_server(model: &Model, host: &HostEntry, finding: &Draft, all: &[Draft]) ->
     undo.or_else(of_check)
         .or_else(|| borrowed(model, all, is_of_member))
         .unwrap_or_else(|| {
-            Step::Manual(format!(
+            Step::Manual(advice!(
                 "let {} reach the brokers: open their AMQP port in the firewalls, or correct the \
                  `server` lines of haproxy.cfg; then {}",
                 host.name,
@@ -213,12 +215,12 @@ fn no_server(model: &Model, host: &HostEntry, finding: &Draft, all: &[Draft]) ->
 fn balancer_down(model: &Model, host: &HostEntry, now: Moment) -> Step {
     let name = &host.name;
     if model.balancer_state(host, now) == BalancerState::Unreachable {
-        return Step::Manual(format!(
+        return Step::Manual(advice!(
             "power {name} on, or restore its network; then {}",
             model.aim.quoted(Rmqtop::Check)
         ));
     }
-    Step::Manual(format!(
+    Step::Manual(advice!(
         "{} on {name} shows its state; unless it is accepting clients by then, {}",
         host.services.status_of(&host.services.haproxy),
         order(model, host, Front::Haproxy, "restart")
@@ -232,10 +234,11 @@ fn balancer_shut(model: &Model, host: &HostEntry, now: Moment) -> Step {
     if frontends.any(|it| it.entrance() == Entrance::Closed) {
         return reload;
     }
-    Step::Manual(format!(
-        "if an application leaks connections ({} shows it), stop it; otherwise see that `maxconn` in \
-         haproxy.cfg on {} is high enough, then {reload}",
+    Step::Manual(advice!(
+        "if an application leaks connections ({} shows it), stop it; otherwise see that \
+         `maxconn` in haproxy.cfg on {} is high enough, then {}",
         model.aim.quoted(Rmqtop::Connections),
-        host.name
+        host.name,
+        reload
     ))
 }

@@ -3,12 +3,14 @@
 
 use super::{cut_off, on_cluster, on_member};
 use crate::action::Runbook;
-use crate::findings::draft::{Draft, Remedy, Rule, Severity, Step};
+use crate::advice;
+use crate::findings::draft::{Draft, Rule, Severity, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::inventory::ServiceNames;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
+use crate::runbook::advice::Advice;
 
 /// Gives a finding about a member its step, or says what follows a step that only looks.
 pub(super) fn complete(model: &Model, finding: &mut Draft, now: Moment) {
@@ -26,7 +28,7 @@ pub(super) fn complete(model: &Model, finding: &mut Draft, now: Moment) {
     let mut causes = finding.causes.iter_mut();
     match causes.find_map(|cause| cause.step.as_mut()) {
         Some(look) if node.state == NodeState::NotRunning && node.host.is_some() => {
-            *look = format!("{look}; then {}", by_state(model, &node, now)).into();
+            *look = advice!("{}; then {}", look, by_state(model, &node, now)).into();
         }
         Some(_) => {}
         None => finding.causes.push(by_state(model, &node, now).into()),
@@ -43,39 +45,39 @@ fn by_state(model: &Model, node: &NodeView<'_>, now: Moment) -> Step {
     let start = services.ordering(&services.broker, "start");
     let start_app = services.tool("rabbitmqctl start_app");
     Step::Manual(match node.state {
-        NodeState::Unreachable => silent(model, node, host, now),
+        NodeState::Unreachable => silent(model, node, host, now).into(),
         NodeState::Starting | NodeState::Restarting => {
-            return Step::Wait(format!(
+            return Step::Wait(advice!(
                 "wait for it to start ({} on {host} shows its progress); if that never comes, {}",
                 services.log_of(&services.broker),
                 on_member(model, Runbook::StopNode, name)
             ));
         }
-        NodeState::Hung => format!(
+        NodeState::Hung => advice!(
             "{} on {host}, then {start}",
             services.ordering(&services.broker, "kill -s KILL")
         ),
         NodeState::Running if node.draining == Some(true) => {
-            format!("{} on {host}", services.tool("rabbitmq-upgrade revive"))
+            advice!("{} on {host}", services.tool("rabbitmq-upgrade revive"))
         }
         // Starting a node that is no member would not make it one.
-        _ if node.state == NodeState::Running || node.member == Some(false) => format!(
+        _ if node.state == NodeState::Running || node.member == Some(false) => advice!(
             "take its server out of the load balancers; give rmqtop SSH to {host} (`rmqtop \
              init root@{host}`), and {} names the runbook that makes it a member",
             model.aim.quoted(Rmqtop::Check)
         ),
-        NodeState::AppStopped => format!("{start_app} on {host}"),
-        NodeState::Down => format!("{start} on {host}"),
+        NodeState::AppStopped => advice!("{start_app} on {host}"),
+        NodeState::Down => advice!("{start} on {host}"),
         NodeState::Running | NodeState::NotRunning | NodeState::Unknown => {
-            format!("{start} on {host}, or {start_app} if only its app is stopped")
+            advice!("{start} on {host}, or {start_app} if only its app is stopped")
         }
     })
 }
 
-fn silent(model: &Model, node: &NodeView<'_>, host: &str, now: Moment) -> String {
+fn silent(model: &Model, node: &NodeView<'_>, host: &str, now: Moment) -> Advice {
     let back = format!("power {host} on, or restore its network");
     if !node.known.up.is_empty() {
-        return format!("{back}; then {}", model.aim.quoted(Rmqtop::Check));
+        return advice!("{back}; then {}", model.aim.quoted(Rmqtop::Check));
     }
     let (running, members) = model.strength(now);
     let without = if running * 2 > members {
@@ -83,8 +85,8 @@ fn silent(model: &Model, node: &NodeView<'_>, host: &str, now: Moment) -> String
     } else {
         on_cluster(
             model,
-            Remedy::from(Runbook::RecoverLostNode).with("--fenced"),
+            Runbook::RecoverLostNode.command().left_open("--fenced"),
         )
     };
-    format!("{back}; if it is lost for good, {without}")
+    advice!("{back}; if it is lost for good, {}", without)
 }

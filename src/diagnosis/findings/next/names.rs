@@ -1,6 +1,7 @@
 //! Finds the hosts that resolve a member's name to an address that is not that member's, as `lint` does for
 //! their hosts files. `cut_off` and partitions name these before they blame a firewall.
 
+use crate::advice;
 use crate::findings::draft::{Cause, Draft, Rule, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
@@ -112,7 +113,7 @@ pub(super) fn explain_partition(model: &Model, finding: &mut Draft, now: Moment)
     let all = stale(model, now);
     if let Some((cause, repair)) = all.first().and_then(|it| blame(&all, it.on)) {
         finding.causes = vec![cause];
-        let step = Step::Manual(format!(
+        let step = Step::Manual(advice!(
             "{repair}; then {}",
             model.aim.quoted(Rmqtop::Check)
         ));

@@ -2,6 +2,7 @@
 
 use super::repeats;
 use crate::findings::broker::admission::denials;
+use crate::findings::client_remedy;
 use crate::findings::draft::Cause;
 use crate::findings::draft::{Draft, Rule, Severity, Step};
 use crate::model::Model;
@@ -60,7 +61,7 @@ pub(super) fn findings(model: &Model, now: Moment) -> Vec<Draft> {
         if error.is_harmful {
             found.push(
                 past(ago, error.count, &error.describe())
-                    .causes([Step::Manual(error.remedy(&model.aim))]),
+                    .causes([Step::Manual(client_remedy::advice(&error, &model.aim))]),
             );
         } else if error.reason == Reason::Remark {
             found.push(

@@ -3,6 +3,7 @@
 
 use super::stopped::{Episode, episodes};
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, define_check};
 use crate::findings::next::{on_cluster, on_member};
 use crate::model::Model;
@@ -346,19 +347,23 @@ impl FailedProbe<'_> {
                 "its certificate or key cannot be read, or it allows no current cipher",
                 "`openssl s_client` connects to it",
             )
-            .then(format!(
-                "correct the TLS files and options on {host}; then {reload}"
+            .then(advice!(
+                "correct the TLS files and options on {host}; then {}",
+                reload
             )),
             PortFault::MissingIssuer(issuer) => Cause::suspected(
                 "an intermediate certificate is missing",
                 format!("{issuer} is the root that all clients trust; then name it as `ca_file`"),
             )
-            .then(format!(
-                "append the certificate of {issuer} to {file} on each host; then {reload}"
+            .then(advice!(
+                "append the certificate of {issuer} to {file} on each host; then {}",
+                reload
             )),
             PortFault::Lapsed(_) => {
-                Cause::from("it was not renewed, or the new one was not loaded")
-                    .then(format!("replace it in {file} on each host; then {reload}"))
+                Cause::from("it was not renewed, or the new one was not loaded").then(advice!(
+                    "replace it in {file} on each host; then {}",
+                    reload
+                ))
             }
         }
     }
@@ -393,7 +398,7 @@ fn unresolved(model: &Model, now: Moment) -> impl Iterator<Item = Draft> {
                 "neither {} nor this machine knows that name",
                 host.name
             )])
-            .step(format!(
+            .step(advice!(
                 "make it resolve for the clients, or correct `{key}` in rabbitmq.conf on {}; then \
                  {}",
                 host.name,

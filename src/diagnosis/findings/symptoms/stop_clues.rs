@@ -3,6 +3,9 @@
 
 use super::log_hints;
 use super::stopped::Episode;
+use crate::action::Runbook;
+use crate::advice;
+use crate::findings::client_remedy;
 use crate::findings::draft::{Cause, Draft, Severity};
 use crate::findings::footprints::{self, SAMPLE_LAG};
 use crate::model::Model;
@@ -148,7 +151,7 @@ fn of_error(model: &Model, error: &ClientError) -> Option<Cause> {
     if let (Reason::QueueCrashed, Some(queue)) = (error.reason, &error.queue) {
         return Some(
             Cause::from(format!("the queue {queue} crashed at that time"))
-                .then(error.remedy(&model.aim)),
+                .then(client_remedy::advice(error, &model.aim)),
         );
     }
     (error.is_harmful && error.vhost.is_some()).then(|| {
@@ -156,9 +159,9 @@ fn of_error(model: &Model, error: &ClientError) -> Option<Cause> {
             error.describe(),
             "that client has nothing to do with this traffic",
         )
-        .then(format!(
+        .then(advice!(
             "{}; restart it if it has not recovered",
-            error.remedy(&model.aim)
+            client_remedy::advice(error, &model.aim)
         ))
     })
 }
@@ -178,7 +181,10 @@ fn of_link(
                 format!("{name} counts as running, but moves nothing"),
                 "its source is empty",
             )
-            .then("check the network to its other end, and restart it with link-restart")
+            .then(advice!(
+                "check the network to its other end, and restart it with {}",
+                Runbook::LinkRestart.named()
+            ))
         });
     let deleted = errors
         .iter()
@@ -212,10 +218,10 @@ fn of_delay_queue(model: &Model, episode: &Episode<'_>, now: Moment) -> Option<C
             ),
             "its dead letters go elsewhere",
         )
-        .then(
-            "set its first message aside with queue-move --limit 1, and use one queue for each \
-             delay",
-        ),
+        .then(advice!(
+            "set its first message aside with {} --limit 1, and use one queue for each delay",
+            Runbook::QueueMove.named()
+        )),
     )
 }
 

@@ -2,11 +2,12 @@
 //! queue's details.
 
 use super::{queue_label, seconds};
+use crate::action::Runbook;
+use crate::advice;
 use crate::findings::accepted::capped;
 use crate::findings::broker::slow;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, Step, define_check};
 use crate::findings::flow::{clients, drain};
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::catalog::exchange_name;
 use crate::model::flow::QueueFlow;
@@ -18,6 +19,7 @@ use crate::model::queue::drain::balance::{Deficit, Exit};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::words::some;
+use crate::runbook::advice::Advice;
 
 pub(in crate::findings) const CHECK: Check = define_check! {
     look: check,
@@ -205,7 +207,7 @@ impl<'a> Loss<'a> {
     }
 
     /// Where to change the setting that applies.
-    fn raising(&self, key: &str) -> String {
+    fn raising(&self, key: &str) -> Advice {
         let queue = self.queue;
         let argument = queue
             .arguments
@@ -213,7 +215,10 @@ impl<'a> Loss<'a> {
             .and_then(serde_json::Value::as_u64);
         let policy = queue.policies.get(key).and_then(serde_json::Value::as_u64);
         if argument.is_some_and(|own| policy.is_none_or(|other| own <= other)) {
-            return format!("raise `x-{key}` in its application and with queue-redeclare");
+            return advice!(
+                "raise `x-{key}` in its application and with {}",
+                Runbook::QueueRedeclare.named()
+            );
         }
         let places = [
             ("policy", &queue.policy),
@@ -223,7 +228,7 @@ impl<'a> Loss<'a> {
             .iter()
             .filter_map(|(kind, name)| Some(format!("the {kind} {}", name.as_ref()?)))
             .collect();
-        format!("raise or remove `{key}` in {}", places.join(" or "))
+        advice!("raise or remove `{key}` in {}", places.join(" or "))
     }
 
     fn cause(&self, model: &Model) -> Cause {
@@ -242,16 +247,21 @@ impl<'a> Loss<'a> {
             ),
         };
         let keep = if matches!(self.fate, Fate::Caught(_) | Fate::DeadLettered) {
-            "queue-replay then brings the dead letters back"
+            advice!(
+                "{} then brings the dead letters back",
+                Runbook::QueueReplay.named()
+            )
         } else {
-            "a dead-letter queue would keep them"
+            "a dead-letter queue would keep them".into()
         };
         let step = match self.deficit.exit {
-            Exit::DeliveryLimit(_) | Exit::Rejected => format!(
-                "stop {who}, so that the messages wait; start it when it is repaired or rolled back; {keep}"
+            Exit::DeliveryLimit(_) | Exit::Rejected => advice!(
+                "stop {who}, so that the messages wait; start it when it is repaired or rolled \
+                 back; {}",
+                keep
             ),
-            Exit::Ttl(_) => format!("{}, or {consume}", self.raising("message-ttl")),
-            Exit::Overflow | Exit::Refused => format!(
+            Exit::Ttl(_) => advice!("{}, or {consume}", self.raising("message-ttl")),
+            Exit::Overflow | Exit::Refused => advice!(
                 "{}, or {consume}",
                 self.raising(if queue.settings().max_length.is_some() {
                     "max-length"
@@ -260,52 +270,60 @@ impl<'a> Loss<'a> {
                 })
             ),
             Exit::Unknown => {
-                return Cause::not_known(format!(
-                    "{} shows whether the publisher sets an `expiration`: raise that, or {consume}; if it sets none, find the job that purges the queue",
-                    model
-                        .aim
-                        .run(format!("queue-look {}", drain::on_queue(queue)))
+                return Cause::not_known(advice!(
+                    "{} shows whether the publisher sets an `expiration`: raise that, or \
+                     {consume}; if it sets none, find the job that purges the queue",
+                    drain::on_queue(Runbook::QueueLook, queue).run(&model.aim)
                 ));
             }
         };
-        Step::Manual(step).into()
+        Step::Manual(step.into()).into()
     }
 
     /// How to give the dead letters a route.
-    fn rerouting(&self, model: &Model) -> Option<String> {
+    fn rerouting(&self, model: &Model) -> Option<Advice> {
         if self.fate == Fate::Cycle {
-            return Some("set `dead-letter-routing-key` in its policy or arguments to the key of the queue that should get them".to_owned());
+            return Some("set `dead-letter-routing-key` in its policy or arguments to the key of the queue that should get them".into());
         }
         let target = self
             .queue
             .settings()
             .dead_letter
             .filter(|_| self.fate == Fate::Unrouted)?;
-        let key = quoted(Shown::new(target.key.as_deref().unwrap_or("KEY")).as_str());
-        let exchange = quoted(Shown::new(&target.exchange).as_str());
+        let key = target.key.as_deref().map(Shown::new);
+        let exchange = Shown::new(&target.exchange);
         let routing = model.catalog.last()?.vhosts.get(&self.queue.vhost)?;
         let runbook = if target.exchange.is_empty() {
-            format!("queue-declare {key}")
+            let declare = Runbook::QueueDeclare.command();
+            match key {
+                Some(key) => declare.word(key),
+                None => declare.placeholder("KEY"),
+            }
         } else if routing
             .exchanges
             .iter()
             .any(|known| known.name == target.exchange)
         {
-            format!("bind {exchange} --to QUEUE --key {key}")
+            let bind = Runbook::Bind
+                .command()
+                .word(exchange)
+                .left_open("--to QUEUE");
+            match key {
+                Some(key) => bind.option("key", key),
+                None => bind.left_open("--key KEY"),
+            }
         } else {
-            format!("exchange-declare {exchange} --type fanout --bind QUEUE")
+            let declare = Runbook::ExchangeDeclare.command().word(exchange);
+            declare.option("type", "fanout").left_open("--bind QUEUE")
         };
         let own_key = if target.key.is_none() {
             "; they keep the routing key with which they were published"
         } else {
             ""
         };
-        Some(format!(
+        Some(advice!(
             "give the dead letters a queue: {}{own_key}",
-            model.aim.run(format!(
-                "{runbook} --vhost {}",
-                quoted(self.queue.vhost.0.as_str())
-            ))
+            runbook.option("vhost", &self.queue.vhost.0).run(&model.aim)
         ))
     }
 

@@ -17,6 +17,7 @@ use crate::model::subject::Subject;
 use crate::model::vrrp::Daemon;
 use crate::runbook::plan::Step;
 use crate::runbook::question::{Needs, Question};
+use crate::runbook::repairs;
 use crate::runbook::startability::{Transition, transitions};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -139,10 +140,11 @@ impl Run<'_> {
         let said = said.filter(|it| !diagnosis.sentence.contains(it.as_str()));
         let said = said.map_or_else(String::new, |it| format!(" (it says: {it})"));
         let name = Front::of(program).map_or_else(|| "RabbitMQ".to_owned(), |it| it.to_string());
-        let advice = startup.advice(&diagnosis);
+        let advice = repairs::of_start(startup, &diagnosis);
         let words = format!(
-            "{name} does not start on {host}: {}{said}; next: {advice}",
-            diagnosis.sentence
+            "{name} does not start on {host}: {}{said}; next: {}",
+            diagnosis.sentence,
+            advice.words()
         );
         Some((diagnosis, words))
     }

@@ -48,7 +48,7 @@ impl Run<'_> {
                     .all(|kind| needs.kinds.contains(kind))
             })
             .filter(|probe| {
-                let answer = probe.ask(&seen.model, now);
+                let answer = probe.evaluate(&seen.model, now);
                 answer.verdict == Verdict::CannotTell
             });
         let dear: Vec<SourceKind> = open.flat_map(Question::needs_else).copied().collect();

@@ -125,7 +125,7 @@ impl Run<'_> {
     ) -> Option<(Result<Arc<Topology>, String>, Duration)> {
         let seen = self.look([question].into_iter(), &BTreeSet::new()).await?;
         let now = (self.setting.clock)();
-        let answer = question.ask(&seen.model, now);
+        let answer = question.evaluate(&seen.model, now);
         let mut queues = vec![&call.from];
         if let Destination::Queue(to) = &call.to {
             queues.push(to);
@@ -203,7 +203,7 @@ impl Run<'_> {
         let mut facts: Vec<String> = step
             .after
             .iter()
-            .map(|it| it.ask(&model, now).words())
+            .map(|it| it.evaluate(&model, now).words())
             .collect();
         let mut count = earlier.unmoved;
         // Only a command whose end was not seen is waited for.

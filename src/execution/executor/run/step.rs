@@ -418,7 +418,7 @@ fn misshapen(answer: &Answer, step: &Step, model: &Model, now: Moment) -> Option
     let open = Needs::of(
         step.after
             .iter()
-            .filter(|probe| probe.ask(model, now).verdict == Verdict::CannotTell),
+            .filter(|probe| probe.evaluate(model, now).verdict == Verdict::CannotTell),
     );
     // Whether an open question needs this source, and no other of its kind has answered.
     let is_missed = |source: &SourceId| {
@@ -444,7 +444,7 @@ fn misshapen(answer: &Answer, step: &Step, model: &Model, now: Moment) -> Option
 pub(super) fn ask(probes: &[Question], model: &Model, now: Moment) -> Answer {
     let (mut proof, mut not, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
     for probe in probes {
-        let answer = probe.ask(model, now);
+        let answer = probe.evaluate(model, now);
         match answer.verdict {
             Verdict::Passed | Verdict::NotApplicable => proof.push(answer.words()),
             Verdict::Failed => not.push(answer.words()),

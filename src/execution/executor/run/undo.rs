@@ -134,7 +134,11 @@ impl Run<'_> {
     async fn holds_now(&mut self, questions: &[Question]) -> bool {
         let seen = self.look(questions.iter(), &BTreeSet::new()).await;
         let now = (self.setting.clock)();
-        seen.is_some_and(|seen| questions.iter().all(|it| it.ask(&seen.model, now).holds()))
+        seen.is_some_and(|seen| {
+            questions
+                .iter()
+                .all(|it| it.evaluate(&seen.model, now).holds())
+        })
     }
 
     /// Whether this run, in this or an earlier process, sent the command of a step.

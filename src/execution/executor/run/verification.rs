@@ -31,7 +31,7 @@ impl Run<'_> {
         {
             let mut awaited = Vec::new();
             for question in std::mem::take(&mut open) {
-                let answer = question.ask(&model, (self.setting.clock)());
+                let answer = question.evaluate(&model, (self.setting.clock)());
                 let is_failed = answer.verdict == Verdict::Failed;
                 let limit = if is_failed && answer.may_pass {
                     step.deadline

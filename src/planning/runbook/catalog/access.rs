@@ -47,7 +47,7 @@ struct Account {
     has_tags_as_text: bool,
 }
 
-fn accounts(target: Target<'_>, checks: &mut Checks<'_>) -> Result<Vec<Account>, Refusal> {
+fn accounts(target: Target<'_>, checks: &mut Checks<'_>) -> Result<Vec<Account>, Refused> {
     let rows = looked_up(target, &users_lookup()).map_err(|why| checks.refused(why))?;
     let account = |row: &Vec<Value>| {
         let tags = row.get(1)?;
@@ -73,18 +73,19 @@ fn require_account<'a>(
     all: &'a [Account],
     name: &str,
     checks: &mut Checks<'_>,
-) -> Result<&'a Account, Refusal> {
+) -> Result<&'a Account, Refused> {
     all.iter().find(|it| it.name == name).map_or_else(
         || {
             let meant = crate::model::words::nearest(name, all.iter().map(|it| it.name.as_str()));
             let instead = meant.map_or_else(
                 || {
-                    format!(
-                        "{} shows them, and user-set adds one",
-                        model.aim.quoted(Rmqtop::List("users"))
+                    advice!(
+                        "{} shows them, and {} adds one",
+                        model.aim.quoted(Rmqtop::List("users")),
+                        Runbook::UserSet.named()
                     )
                 },
-                |it| format!("did you mean {}?", Shown::new(it)),
+                |it| advice!("did you mean {}?", Shown::new(it)),
             );
             checks.refuse(format!("there is no user {}", Shown::new(name)), instead)
         },

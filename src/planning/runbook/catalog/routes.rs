@@ -138,7 +138,7 @@ pub(super) struct Site<'a> {
 
 impl<'a> Site<'a> {
     /// `names` go into the path of a request.
-    pub(super) fn of(target: Target<'a>, names: &[&str]) -> Result<Self, Refusal> {
+    pub(super) fn of(target: Target<'a>, names: &[&str]) -> Result<Self, Refused> {
         let (vhost, model) = (Fields::of(target.action).vhost(), target.model);
         let mut checks = changing(target, names.iter().copied().chain([vhost.0.raw()]))?;
         checks.verdict()?;
@@ -154,7 +154,7 @@ impl<'a> Site<'a> {
         })
     }
 
-    fn exchange(&mut self, name: &str) -> Result<&'a ExchangeRow, Refusal> {
+    fn exchange(&mut self, name: &str) -> Result<&'a ExchangeRow, Refused> {
         let report = self.report;
         report.exchange(name).map_or_else(
             || {
@@ -165,9 +165,10 @@ impl<'a> Site<'a> {
                 );
                 self.checks.refuse(
                     error.to_string(),
-                    format!(
-                        "{} shows them, and exchange-declare adds one",
-                        self.target.model.aim.quoted(Rmqtop::List("exchanges"))
+                    advice!(
+                        "{} shows them, and {} adds one",
+                        self.target.model.aim.quoted(Rmqtop::List("exchanges")),
+                        Runbook::ExchangeDeclare.named()
                     ),
                 )
             },
@@ -178,7 +179,7 @@ impl<'a> Site<'a> {
     pub(super) fn require_queue(
         &mut self,
         name: &QueueName,
-    ) -> Result<crate::model::fate::topology::Queue, Refusal> {
+    ) -> Result<crate::model::fate::topology::Queue, Refused> {
         let advice = || match crate::model::words::nearest(
             name.0.raw(),
             self.topology.all_queues().map(|it| it.name().0.raw()),
@@ -195,7 +196,7 @@ impl<'a> Site<'a> {
     }
 
     /// The arguments of a declaration or a binding. Names and keys are text, even if they look like numbers.
-    pub(super) fn arguments(&mut self) -> Result<crate::model::queue::settings::Keys, Refusal> {
+    pub(super) fn arguments(&mut self) -> Result<crate::model::queue::settings::Keys, Refused> {
         let typed = Fields::of(self.target.action).pairs("argument");
         let mut all = typed.map_err(|error| self.checks.refused(format!("--argument: {error}")))?;
         for (name, value) in all
@@ -222,7 +223,7 @@ impl<'a> Site<'a> {
         effects: Vec<Effect>,
         removals: Vec<Step>,
         consent: Consent,
-    ) -> Result<Draft, Refusal> {
+    ) -> Result<Draft, Refused> {
         let creation = Creation::new(self.target, &self.vhost, edits);
         let mut outlook = self.outlook(Alteration::Edits(edits));
         outlook.add(creation.gaps);
@@ -234,7 +235,7 @@ impl<'a> Site<'a> {
         Outlook::new(self.target, &self.vhost, alteration).unwrap_or_default()
     }
 
-    pub(super) fn plan(mut self, effects: Vec<Effect>, steps: Vec<Step>) -> Result<Draft, Refusal> {
+    pub(super) fn plan(mut self, effects: Vec<Effect>, steps: Vec<Step>) -> Result<Draft, Refused> {
         self.checks.plan(self.target, effects, steps)
     }
 }

@@ -6,12 +6,12 @@ use crate::model::source::config_files::ConfigKind;
 use crate::runbook::prelude::*;
 
 /// Removes the conditions that a program can never answer, and returns the warning for them.
-pub(super) fn unchecked_files(model: &Model, steps: &mut [Step], now: Moment) -> Option<Answer> {
+pub(super) fn unchecked_files(model: &Model, steps: &mut [Step], now: Moment) -> Option<Judgement> {
     let mut words = BTreeSet::new();
     for step in steps {
         step.before.retain(|question| {
-            let answer =
-                matches!(question, Question::ConfigFits { .. }).then(|| question.ask(model, now));
+            let answer = matches!(question, Question::ConfigFits { .. })
+                .then(|| question.evaluate(model, now));
             let unchecked = answer.filter(|it| it.verdict == Verdict::Warning);
             unchecked.map(|it| words.insert(it.words())).is_none()
         });
@@ -20,7 +20,7 @@ pub(super) fn unchecked_files(model: &Model, steps: &mut [Step], now: Moment) ->
 }
 
 /// The worst answer for the sections that `steps` write; `None` if `SELinux` has no objection.
-pub(super) fn selinux(model: &Model, steps: &[Step]) -> Option<Answer> {
+pub(super) fn selinux(model: &Model, steps: &[Step]) -> Option<Judgement> {
     let answers = steps.iter().filter_map(|step| {
         let Some(Change::File {
             verb:

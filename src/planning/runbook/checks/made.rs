@@ -6,8 +6,8 @@ use super::{
     BACKUP, CAPABILITY, COMPANY, Check, DISC, DRAINABLE, FRESH, LOSSES, MAJORITY, MANAGED,
     PARTITION, STOPPING, Severity,
 };
-use crate::runbook::answer::gravity;
 use crate::runbook::forecast::Forecast;
+use crate::runbook::judgement::gravity;
 use crate::runbook::plan::Preflight;
 use crate::runbook::prelude::*;
 use crate::runbook::{contained, fingerprint, unmanaged};
@@ -16,7 +16,7 @@ use crate::runbook::{contained, fingerprint, unmanaged};
 #[derive(Debug)]
 pub struct Checks<'a> {
     action: &'a Action,
-    made: Vec<(Check, Answer)>,
+    made: Vec<(Check, Judgement)>,
 }
 
 impl<'a> Checks<'a> {
@@ -30,8 +30,8 @@ impl<'a> Checks<'a> {
     pub(in crate::runbook) fn refusal(
         action: &'a Action,
         check: &Check,
-        answer: Answer,
-    ) -> Refusal {
+        answer: Judgement,
+    ) -> Refused {
         let mut checks = Self::new(action);
         checks.found(check, answer);
         let refusal = checks.verdict().err();
@@ -90,7 +90,7 @@ impl<'a> Checks<'a> {
                 }
             }
         }
-        self.found(check, Answer { evidence, ..worst });
+        self.found(check, Judgement { evidence, ..worst });
     }
 
     /// The checks before a member stops; for one that is not running, those that do not apply are
@@ -190,7 +190,7 @@ impl<'a> Checks<'a> {
     }
 
     /// Records the answer to a check.
-    pub(in crate::runbook) fn found(&mut self, check: &Check, mut answer: Answer) {
+    pub(in crate::runbook) fn found(&mut self, check: &Check, mut answer: Judgement) {
         let is_open = matches!(answer.verdict, Verdict::Failed | Verdict::CannotTell);
         if is_open && check.severity == Severity::Warns {
             answer.verdict = Verdict::Warning;
@@ -204,7 +204,7 @@ impl<'a> Checks<'a> {
     ///
     /// Refuses if any check forbids the plan. The reason lists failed checks first, then unknown
     /// ones.
-    pub(in crate::runbook) fn verdict(&mut self) -> Result<(), Refusal> {
+    pub(in crate::runbook) fn verdict(&mut self) -> Result<(), Refused> {
         let first = |verdict| {
             self.made
                 .iter()
@@ -217,7 +217,7 @@ impl<'a> Checks<'a> {
             return Ok(());
         };
         let reason = answer.evidence.into_iter().next();
-        Err(Refusal {
+        Err(Refused {
             instead: answer.instead,
             may_pass: answer.may_pass,
             ..self.refused(reason.unwrap_or_else(|| check.title.to_owned()))
@@ -234,7 +234,7 @@ impl<'a> Checks<'a> {
         asked: impl Into<Asked<'t>>,
         mut effects: Vec<Effect>,
         mut steps: Vec<Step>,
-    ) -> Result<Draft, Refusal> {
+    ) -> Result<Draft, Refused> {
         let asked = asked.into();
         let Asked { model, now, .. } = asked;
         unmanaged::reload_by_hand(model, &mut steps, now);
@@ -291,7 +291,7 @@ impl<'a> Checks<'a> {
         target: Target<'t>,
         fits: fn(Target<'t>) -> bool,
         otherwise: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Refused> {
         if fits(target) {
             return Ok(());
         }
@@ -299,14 +299,18 @@ impl<'a> Checks<'a> {
     }
 
     /// Refuses a member that came back blank.
-    pub(in crate::runbook) fn refuse_blank(&mut self, target: Target<'_>) -> Result<(), Refusal> {
+    pub(in crate::runbook) fn refuse_blank(&mut self, target: Target<'_>) -> Result<(), Refused> {
         if !target.is_blank() {
             return Ok(());
         }
         let node = target.node;
         self.refuse(
             format!("{node} is listed as a member, but runs blank and alone"),
-            format!("rejoin {node}, or forget {node}"),
+            advice!(
+                "{}, or {}",
+                Runbook::Rejoin.on(node),
+                Runbook::Forget.on(node)
+            ),
         )
     }
 
@@ -314,18 +318,18 @@ impl<'a> Checks<'a> {
     pub(in crate::runbook) fn refuse<T>(
         &mut self,
         reason: impl Into<String>,
-        instead: impl Into<String>,
-    ) -> Result<T, Refusal> {
+        instead: impl Into<Advice>,
+    ) -> Result<T, Refused> {
         let instead = Some(instead.into());
-        Err(Refusal {
+        Err(Refused {
             instead,
             ..self.refused(reason)
         })
     }
 
     /// The refusal for a reason without a remedy.
-    pub(in crate::runbook) fn refused(&mut self, reason: impl Into<String>) -> Refusal {
-        Refusal {
+    pub(in crate::runbook) fn refused(&mut self, reason: impl Into<String>) -> Refused {
+        Refused {
             action: self.action.to_string(),
             reason: reason.into(),
             preflight: self.take(),
@@ -335,9 +339,9 @@ impl<'a> Checks<'a> {
     }
 
     /// Adds the results so far to an existing refusal.
-    pub(in crate::runbook) fn behind(mut self, refusal: Refusal) -> Refusal {
+    pub(in crate::runbook) fn behind(mut self, refusal: Refused) -> Refused {
         let preflight = [refusal.preflight.clone(), self.take()].concat();
-        Refusal {
+        Refused {
             preflight,
             ..refusal
         }

@@ -8,7 +8,7 @@ pub(in crate::runbook) fn is_raised(
     node: &NodeName,
     resource: &Resource,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let alarms = model.alarms(now);
     if alarms
         .iter()
@@ -25,7 +25,7 @@ pub(in crate::runbook) fn is_over(
     node: &NodeName,
     resource: &Resource,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     if is_raised(model, node, resource, now).holds() {
         return no(format!("{node} still has a {resource} alarm"));
     }

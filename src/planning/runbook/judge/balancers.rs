@@ -29,7 +29,7 @@ fn servers<'a>(
 }
 
 /// Holds if each of these load balancers sends clients to every server of `node`.
-pub(crate) fn all_used(model: &Model, node: &NodeName, on: &[HostName], now: Moment) -> Answer {
+pub(crate) fn all_used(model: &Model, node: &NodeName, on: &[HostName], now: Moment) -> Judgement {
     let (mut not, mut gaps) = (Vec::new(), Vec::new());
     for name in on {
         let servers = servers(model, node, name, now);
@@ -40,7 +40,7 @@ pub(crate) fn all_used(model: &Model, node: &NodeName, on: &[HostName], now: Mom
         not.extend(other.map(|server| format!("{} is {} on {name}", server.name, server.state())));
     }
     let holds = format!("HAProxy on {} sends clients to {node}", and(on));
-    Answer::weighed(&not, &gaps, holds)
+    Judgement::weighed(&not, &gaps, holds)
 }
 
 /// Holds if a proxy has checked a server of `node`, after `since`, and sends it clients. Until its first
@@ -52,7 +52,7 @@ pub(crate) fn checked(
     proxy: &str,
     since: Option<Timestamp>,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let Some(report) = model.balancer(on, now) else {
         return unknown(format!("HAProxy on {on} cannot be queried"));
     };
@@ -109,7 +109,7 @@ pub(crate) fn row(
     row: &BalancerServer,
     now: Moment,
     usage: Admission,
-) -> Answer {
+) -> Judgement {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
         return unknown(format!("HAProxy on {on} cannot be queried about {node}"));
@@ -145,7 +145,7 @@ pub(crate) fn is_set(
     row: &BalancerServer,
     wanted: ServerState,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
         return unknown(format!("HAProxy on {on} cannot be queried about {row}"));
@@ -165,7 +165,7 @@ pub(crate) fn is_set(
 }
 
 /// Holds if one server gets no new clients, because it is taken out or down.
-pub(crate) fn is_idle(model: &Model, row: &BalancerServer, now: Moment) -> Answer {
+pub(crate) fn is_idle(model: &Model, row: &BalancerServer, now: Moment) -> Judgement {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
         return unknown(format!("HAProxy on {on} cannot be queried about {row}"));
@@ -175,7 +175,7 @@ pub(crate) fn is_idle(model: &Model, row: &BalancerServer, now: Moment) -> Answe
 }
 
 /// Holds if none of these servers has a session left; otherwise says how many each has.
-pub(crate) fn sessions_over(model: &Model, rows: &[BalancerServer], now: Moment) -> Answer {
+pub(crate) fn sessions_over(model: &Model, rows: &[BalancerServer], now: Moment) -> Judgement {
     let (mut left, mut gaps) = (Vec::new(), Vec::new());
     for row in rows {
         let on = &row.on;
@@ -185,7 +185,7 @@ pub(crate) fn sessions_over(model: &Model, rows: &[BalancerServer], now: Moment)
             None => gaps.push(format!("HAProxy on {on} cannot be queried about {row}")),
         }
     }
-    Answer::weighed(&left, &gaps, "no session is left".to_owned())
+    Judgement::weighed(&left, &gaps, "no session is left".to_owned())
 }
 
 /// The sessions to the brokers on these load balancers; `None` if one of them does not answer.
@@ -196,7 +196,12 @@ pub(crate) fn sessions(model: &Model, on: &[HostName], now: Moment) -> Option<u6
 }
 
 /// Holds if these load balancers have at least this many sessions together.
-pub(crate) fn sessions_back(model: &Model, on: &[HostName], at_least: u64, now: Moment) -> Answer {
+pub(crate) fn sessions_back(
+    model: &Model,
+    on: &[HostName],
+    at_least: u64,
+    now: Moment,
+) -> Judgement {
     match sessions(model, on, now) {
         Some(some) => so(
             some >= at_least,
@@ -218,7 +223,7 @@ pub(crate) fn fits(server: &ServerRow, wanted: ServerState) -> bool {
 }
 
 /// Whether every load balancer that has one of `rows` keeps another server for new clients.
-pub(crate) fn without(model: &Model, rows: &[BalancerServer], now: Moment) -> Answer {
+pub(crate) fn without(model: &Model, rows: &[BalancerServer], now: Moment) -> Judgement {
     let answers = rows.iter().map(|row| {
         let on = &row.on;
         let backend = model
@@ -245,7 +250,7 @@ pub(crate) fn without(model: &Model, rows: &[BalancerServer], now: Moment) -> An
             ))
         }
     });
-    Answer::gravest(answers)
+    Judgement::gravest(answers)
 }
 
 /// The load balancers that answer, and have no server for clients already. No stop makes that worse.
@@ -264,7 +269,7 @@ pub(crate) fn spare(
     Target {
         model, node, now, ..
     }: Target<'_>,
-) -> Answer {
+) -> Judgement {
     let empty = emptied(model, now);
     let hosts = model.inventory.balancers().map(|(host, _)| &host.name);
     let on: Vec<HostName> = hosts
@@ -275,7 +280,7 @@ pub(crate) fn spare(
     if empty.is_empty() {
         return answer;
     }
-    Answer::gravest([
+    Judgement::gravest([
         answer,
         warning(format!(
             "HAProxy on {} has no server for clients",
@@ -285,7 +290,7 @@ pub(crate) fn spare(
 }
 
 /// Whether clients have another server on each of these load balancers while `node` is down.
-pub(crate) fn others(model: &Model, node: &NodeName, on: &[HostName], now: Moment) -> Answer {
+pub(crate) fn others(model: &Model, node: &NodeName, on: &[HostName], now: Moment) -> Judgement {
     if on.is_empty() {
         return moot("no load balancer is declared");
     }
@@ -330,7 +335,7 @@ pub(crate) fn others(model: &Model, node: &NodeName, on: &[HostName], now: Momen
     unknown(gap)
 }
 
-pub(crate) fn connections(target: Target<'_>) -> Answer {
+pub(crate) fn connections(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     match model.connections_of(target.node, now) {
         Some(0) => yes("none"),
@@ -339,7 +344,7 @@ pub(crate) fn connections(target: Target<'_>) -> Answer {
     }
 }
 
-pub(crate) fn vip(target: Target<'_>) -> Answer {
+pub(crate) fn vip(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let vips = model.vips(now);
     if vips.is_empty() {
@@ -368,7 +373,7 @@ pub(crate) fn vip(target: Target<'_>) -> Answer {
 }
 
 /// Whether HAProxy accepts the command that drains a member before it stops.
-pub(crate) fn drainable(target: Target<'_>) -> Answer {
+pub(crate) fn drainable(target: Target<'_>) -> Judgement {
     let seen = seen(target);
     if seen.is_empty() {
         return moot("no load balancer is declared");

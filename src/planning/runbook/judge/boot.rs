@@ -16,7 +16,7 @@ pub(crate) fn id<'m>(model: &'m Model, host: &HostName, now: Moment) -> Result<&
 }
 
 /// Whether the host has rebooted since its boot id was `before`.
-pub(crate) fn again(model: &Model, host: &HostName, before: &Shown, now: Moment) -> Answer {
+pub(crate) fn again(model: &Model, host: &HostName, before: &Shown, now: Moment) -> Judgement {
     match id(model, host, now) {
         Ok(id) if id == before => no(format!("{host} has not rebooted")),
         Ok(_) => yes(format!("{host} has rebooted")),
@@ -31,7 +31,7 @@ pub(crate) fn starts(
     unit: &ServiceName,
     words: &str,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let machine = Model::report(&model.machines, host, SourceKind::Machine, now);
     let word = machine.map(|report| {
         let mut starts = report.starts.iter();
@@ -52,7 +52,12 @@ pub(crate) fn starts(
 }
 
 /// Whether HAProxy or keepalived starts with the host.
-pub(crate) fn starts_front(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
+pub(crate) fn starts_front(
+    model: &Model,
+    host: &HostName,
+    program: Front,
+    now: Moment,
+) -> Judgement {
     let Some(entry) = model.inventory.host(host) else {
         return unknown(format!("{host} is not in your configuration"));
     };
@@ -61,7 +66,7 @@ pub(crate) fn starts_front(model: &Model, host: &HostName, program: Front, now: 
 }
 
 /// Whether the broker starts with the host.
-pub(crate) fn starts_broker(model: &Model, host: &HostName, now: Moment) -> Answer {
+pub(crate) fn starts_broker(model: &Model, host: &HostName, now: Moment) -> Judgement {
     match model.inventory.host(host) {
         Some(entry) => starts(model, host, &entry.services.broker, "RabbitMQ", now),
         None => unknown(format!("{host} is not in your configuration")),

@@ -22,7 +22,7 @@ pub(crate) fn as_before(model: &Model, through: &HostName) -> Option<Question> {
 }
 
 /// Holds if the canary opens a channel.
-pub(crate) fn served(model: &Model, through: &HostName) -> Answer {
+pub(crate) fn served(model: &Model, through: &HostName) -> Judgement {
     match last(model, through).as_ref().map(Greeting::failure) {
         Some(None) => yes(format!("the canary opened a channel through {through}")),
         Some(Some(why)) => no(format!("the canary fails through {through}: {why}")),

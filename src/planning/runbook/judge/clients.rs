@@ -3,7 +3,7 @@
 use crate::runbook::prelude::*;
 
 /// Whether the clients of every member are counted.
-pub(in crate::runbook) fn counted(model: &Model, now: Moment) -> Answer {
+pub(in crate::runbook) fn counted(model: &Model, now: Moment) -> Judgement {
     match model.shares(now) {
         Some(shares) => yes(shares.words()),
         None => unknown("a member does not report its connection count"),
@@ -11,7 +11,7 @@ pub(in crate::runbook) fn counted(model: &Model, now: Moment) -> Answer {
 }
 
 /// Whether no member has many more clients than the others.
-pub(in crate::runbook) fn spread(model: &Model, now: Moment) -> Answer {
+pub(in crate::runbook) fn spread(model: &Model, now: Moment) -> Judgement {
     match model.shares(now) {
         None => counted(model, now),
         Some(shares) => so(shares.crowded().is_empty(), shares.words()),
@@ -25,7 +25,7 @@ pub(in crate::runbook) fn moved(
     at_most: u64,
     in_all: u64,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let Some(shares) = model.shares(now) else {
         return counted(model, now);
     };
@@ -35,7 +35,7 @@ pub(in crate::runbook) fn moved(
 }
 
 /// Whether no more than `limit` messages are ready in the whole cluster.
-pub(in crate::runbook) fn backlog_below(model: &Model, limit: u64, now: Moment) -> Answer {
+pub(in crate::runbook) fn backlog_below(model: &Model, limit: u64, now: Moment) -> Judgement {
     match model.current_totals(now).and_then(|it| it.ready) {
         Some(ready) if ready <= limit => yes(format!("{ready} messages are ready")),
         Some(ready) => no(format!(
@@ -51,7 +51,7 @@ pub(in crate::runbook) fn open_connections() -> Subject {
 }
 
 /// Whether none of these connections is open any more.
-pub(in crate::runbook) fn closed(model: &Model, names: &[Shown], now: Moment) -> Answer {
+pub(in crate::runbook) fn closed(model: &Model, names: &[Shown], now: Moment) -> Judgement {
     let direct = model.objects.of(&open_connections());
     let direct = direct.and_then(|it| it.known(SourceKind::Object, now).ok()?.rows.as_ref());
     let is_open =

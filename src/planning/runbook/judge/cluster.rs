@@ -11,7 +11,7 @@ pub(crate) fn capability(
     Target {
         action, model, now, ..
     }: Target<'_>,
-) -> Answer {
+) -> Judgement {
     let capability = model.capability(now);
     if capability.store.is_some() && model.capability_is_current(now) {
         yes(capability.words())
@@ -27,7 +27,7 @@ pub(crate) fn capability(
     }
 }
 
-pub(crate) fn partition(Target { model, now, .. }: Target<'_>) -> Answer {
+pub(crate) fn partition(Target { model, now, .. }: Target<'_>) -> Judgement {
     if !model.sees_members() {
         return unknown(HIDDEN);
     }
@@ -50,12 +50,15 @@ pub(crate) fn partition(Target { model, now, .. }: Target<'_>) -> Answer {
     }
     no(split).instead(waiting(
         model,
-        "wait until they agree; after a partition, see recover-partition",
+        advice!(
+            "wait until they agree; after a partition, see {}",
+            Runbook::RecoverPartition.named()
+        ),
     ))
 }
 
 /// Whether no running member remembers that it was cut off from another.
-pub(crate) fn no_partition(model: &Model, now: Moment) -> Answer {
+pub(crate) fn no_partition(model: &Model, now: Moment) -> Judgement {
     if model.member_views(now).next().is_none() {
         return unknown("no member answers");
     }
@@ -65,7 +68,7 @@ pub(crate) fn no_partition(model: &Model, now: Moment) -> Answer {
     }
 }
 
-pub(crate) fn no_alarms(model: &Model, now: Moment) -> Answer {
+pub(crate) fn no_alarms(model: &Model, now: Moment) -> Judgement {
     let raised = model.alarms(now);
     let raised = raised.iter().map(|alarm| {
         let (node, resource) = (&alarm.node, &alarm.resource);
@@ -114,7 +117,7 @@ pub(crate) fn no_alarms(model: &Model, now: Moment) -> Answer {
 
 /// Queues, exchanges and messages belong to a virtual host, which may fail to start on a node that
 /// runs (`rabbit_vhost_sup_sup:check`).
-pub(crate) fn virtual_hosts_run(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn virtual_hosts_run(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let down = disk::own_word(
         model,
         node,
@@ -132,7 +135,7 @@ pub(crate) fn virtual_hosts_run(model: &Model, node: &NodeName, now: Moment) -> 
     }
 }
 
-pub(crate) fn company(target: Target<'_>) -> Answer {
+pub(crate) fn company(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     // If the target is not a member, use the member list of the node through which it is changed.
     let of_cluster = |name: &NodeName| {
@@ -165,7 +168,7 @@ pub(crate) fn company(target: Target<'_>) -> Answer {
     no(format!("no other member is running: {wait}"))
 }
 
-pub(crate) fn nothing_else(target: Target<'_>) -> Answer {
+pub(crate) fn nothing_else(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let mut others = model.nodes(now);
     others.retain(|view| view.name != *target.node && view.draining == Some(true));
@@ -181,7 +184,7 @@ pub(crate) fn nothing_else(target: Target<'_>) -> Answer {
     no(others.iter().map(words).collect::<Vec<_>>())
 }
 
-pub(crate) fn whole(target: Target<'_>) -> Answer {
+pub(crate) fn whole(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     if !model.sees_members() {
         return unknown(HIDDEN);
@@ -209,7 +212,10 @@ pub(crate) fn whole(target: Target<'_>) -> Answer {
         } else {
             away.push(format!("{node} is in maintenance mode"));
             instead.get_or_insert_with(|| {
-                format!("if nobody is working on it, end its maintenance mode first: revive {node}")
+                advice!(
+                    "if nobody is working on it, end its maintenance mode first: {}",
+                    Runbook::Revive.on(node)
+                )
             });
         }
     }
@@ -223,15 +229,15 @@ pub(crate) fn whole(target: Target<'_>) -> Answer {
         (true, true, false) => Verdict::Warning,
         (true, true, true) => Verdict::Passed,
     };
-    let answer = Answer::new(verdict, [away, gaps, doubts, good].concat());
-    Answer { instead, ..answer }
+    let answer = Judgement::new(verdict, [away, gaps, doubts, good].concat());
+    Judgement { instead, ..answer }
 }
 
 /// The first step to take for a member that is down.
-fn first(target: Target<'_>, view: &NodeView<'_>) -> String {
+fn first(target: Target<'_>, view: &NodeView<'_>) -> Advice {
     let (node, state) = (&view.name, view.state);
     view.host.map_or_else(
-        || format!("give {node} a host in your configuration"),
+        || advice!("give {node} a host in your configuration"),
         |host| {
             let away = Target {
                 node,
@@ -248,7 +254,7 @@ fn first(target: Target<'_>, view: &NodeView<'_>) -> String {
 /// asked, a list of queues may still prove a loss. That list proves the opposite only if it is
 /// complete and the member is in maintenance mode, because then its API is closed and it leads
 /// nothing.
-pub(crate) fn not_critical(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn not_critical(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let loses = |members: &[QuorumMember], basis: &str| {
         let names = some(members);
         // Replicas of members that just started come online.
@@ -300,7 +306,7 @@ fn streams_lost(model: &Model, node: &NodeName, now: Moment) -> Vec<QuorumMember
     lost
 }
 
-pub(crate) fn majority(target: Target<'_>) -> Answer {
+pub(crate) fn majority(target: Target<'_>) -> Judgement {
     let (model, node, now) = (target.model, target.node, target.now);
     let (left, members) = model.running_without(node, now);
     if members <= 1 {
@@ -328,19 +334,19 @@ pub(crate) fn majority(target: Target<'_>) -> Answer {
     }
 }
 
-pub(super) fn others_first(model: &Model, node: &NodeName, now: Moment) -> String {
+pub(super) fn others_first(model: &Model, node: &NodeName, now: Moment) -> Advice {
     let mut away = model.nodes(now);
     away.retain(|view| view.name != *node && view.state != NodeState::Running);
     if away.is_empty() {
         let mut others = model.nodes(now).into_iter();
         if let Some(drained) = others.find(|view| view.name != *node && view.draining == Some(true))
         {
-            return format!(
-                "end the other member's maintenance first: revive {}",
-                drained.name
+            return advice!(
+                "end the other member's maintenance first: {}",
+                Runbook::Revive.command().word(&drained.name)
             );
         }
-        return super::replicas::strengthen(model, node, now);
+        return super::replicas::strengthen(model, node, now).into();
     }
     let words = |view: &NodeView<'_>| format!("{} ({})", view.name, view.state.words());
     aiming(

@@ -51,14 +51,14 @@ pub(crate) fn file<'m>(
 }
 
 /// Whether these lines follow each other in a file.
-pub(crate) fn has(file: &Content, host: &HostName, text: &[String]) -> Answer {
+pub(crate) fn has(file: &Content, host: &HostName, text: &[String]) -> Judgement {
     let has = file.lines.windows(text.len()).any(|lines| lines == text);
     let not = if has { "" } else { "not " };
     so(has, format!("{} on {host} is {not}as planned", file.path))
 }
 
 /// Whether the file matches this digest, byte for byte.
-pub(crate) fn is(file: &Content, host: &HostName, digest: &Digest) -> Answer {
+pub(crate) fn is(file: &Content, host: &HostName, digest: &Digest) -> Judgement {
     let is_same = file.digest == *digest;
     let not = if is_same { "" } else { "not " };
     let words = format!("{} on {host} is {not}as it was before", file.path);
@@ -66,7 +66,7 @@ pub(crate) fn is(file: &Content, host: &HostName, digest: &Digest) -> Answer {
 }
 
 /// Whether the program has loaded the file since it last changed.
-pub(crate) fn is_read(file: &Content, host: &HostName) -> Answer {
+pub(crate) fn is_read(file: &Content, host: &HostName) -> Judgement {
     let path = &file.path;
     if file.is_read {
         yes(format!("{path} on {host} is in use"))

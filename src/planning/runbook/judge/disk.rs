@@ -9,8 +9,14 @@ use crate::model::source::cookie::CookieReport;
 use crate::runbook::prelude::*;
 
 /// How a person gives a broker in a container an empty disk.
-pub(crate) const VOLUME_BY_HAND: &str = "stop-node, move the contents of its volume by hand, and \
-    start-node; `docker inspect` or `podman inspect` shows where the volume is";
+pub(crate) fn volume_by_hand() -> Advice {
+    advice!(
+        "{}, move the contents of its volume by hand, and {}; `docker inspect` or `podman \
+         inspect` shows where the volume is",
+        Runbook::StopNode.named(),
+        Runbook::StartNode.named()
+    )
+}
 
 /// The current report of this kind from a node's host, or why it is missing.
 pub(crate) fn own_word<'a, T>(
@@ -42,7 +48,7 @@ pub(crate) fn data<'a>(
 }
 
 /// Why the data that settings have moved out of the data directory cannot be copied, if so.
-pub(crate) fn other_data_uncopied(node: &NodeName, space: &DataSpace) -> Option<Answer> {
+pub(crate) fn other_data_uncopied(node: &NodeName, space: &DataSpace) -> Option<Judgement> {
     if let Some(setting) = space.unclear.first() {
         let words = format!(
             "{node} sets {setting} to something that is not a plain path, so its data cannot be copied"
@@ -77,7 +83,7 @@ pub(crate) fn cookie_shared(
     node: &NodeName,
     with: &NodeName,
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let (own, other) = (cookie(model, node, now)?, cookie(model, with, now)?);
     let its = format!("the Erlang cookie on the host of {node}");
     Ok(match (&own.digest, &other.digest) {
@@ -93,7 +99,7 @@ pub(crate) fn cookie_shared(
     })
 }
 
-pub(crate) fn cookie_can_move(target: Target<'_>) -> Answer {
+pub(crate) fn cookie_can_move(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let Some(via) = target.via else {
         return unknown("there is no known host to copy the cookie from");
@@ -119,7 +125,7 @@ pub(crate) fn cookie_can_move(target: Target<'_>) -> Answer {
     yes("openssl is installed, and nothing overrides the file; the value is neither shown nor kept")
 }
 
-pub(crate) fn data_free(data: &DataReport, node: &NodeName, dir: &DataPath) -> Answer {
+pub(crate) fn data_free(data: &DataReport, node: &NodeName, dir: &DataPath) -> Judgement {
     let runtimes = data.runtimes;
     if data.dir != *dir {
         no(format!("the data of {node} is at {} now", data.dir))
@@ -139,7 +145,7 @@ pub(crate) fn data_aside(
     node: &NodeName,
     dir: &DataPath,
     stamp: &Stamp,
-) -> Answer {
+) -> Judgement {
     let aside = dir.aside(stamp);
     if !data.aside.iter().any(|path| path.raw() == aside) {
         return no(format!("there is no {aside}"));
@@ -167,7 +173,7 @@ fn words(state: DataState) -> &'static str {
     }
 }
 
-pub(crate) fn data_there(target: Target<'_>) -> Answer {
+pub(crate) fn data_there(target: Target<'_>) -> Judgement {
     let (model, node, now) = (target.model, target.node, target.now);
     if target.state != NodeState::Down {
         return moot("it is not down, so its disk is not checked");
@@ -187,16 +193,20 @@ pub(crate) fn data_there(target: Target<'_>) -> Answer {
         return no(format!(
             "{holds}, but the members do not list {node}: with this data it would not start"
         ))
-        .instead(format!("rejoin {node}, which moves its data aside"));
+        .instead(advice!(
+            "{}, which moves its data aside",
+            Runbook::Rejoin.on(node)
+        ));
     }
     let blank = format!("{dir} ({}) holds no data of {node}", report.by);
     match member {
         Some(true) => no(format!(
             "{blank}, but it is a member: it would start blank, outside its cluster"
         ))
-        .instead(format!(
-            "mount the node's data volume; if the data is lost for good: forget \
-            {node}, then start-node and join"
+        .instead(advice!(
+            "mount the node's data volume; if the data is lost for good: {}, then {} and join",
+            Runbook::Forget.on(node),
+            Runbook::StartNode.named()
         )),
         Some(false) => yes(format!("{blank}, and it is not a member: it starts blank")),
         None => warning(format!(
@@ -205,13 +215,13 @@ pub(crate) fn data_there(target: Target<'_>) -> Answer {
     }
 }
 
-pub(crate) fn data_movable(target: Target<'_>) -> Answer {
+pub(crate) fn data_movable(target: Target<'_>) -> Judgement {
     let (model, node, now) = (target.model, target.node, target.now);
     if let Some(container) = &target.host.services.containers.broker {
         return no(format!(
             "the node's data is in a volume of the container {container}, which cannot be moved aside while it is attached"
         ))
-        .instead(VOLUME_BY_HAND);
+        .instead(volume_by_hand());
     }
     let report = match data(model, node, now) {
         Ok(report) => report,

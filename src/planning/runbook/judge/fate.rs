@@ -16,7 +16,7 @@ pub(crate) fn known<'t>(
     vhost: &VhostName,
     name: &QueueName,
     now: Moment,
-) -> Result<&'t Queue, Answer> {
+) -> Result<&'t Queue, Judgement> {
     topology
         .queue(name)
         .ok_or_else(|| match there(model, vhost, name, now) {
@@ -32,7 +32,7 @@ pub(crate) fn takes(
     queue: &QueueName,
     count: u64,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let topology = model.topology(vhost, [queue], now);
     let to = match known(&topology, model, vhost, queue, now) {
         Ok(to) => to,
@@ -54,7 +54,12 @@ pub(crate) fn takes(
 }
 
 /// Whether a move can watch the queues that get its messages: the one in `scope`, or all of a vhost.
-pub(crate) fn room_known(model: &Model, vhost: &VhostName, scope: &Subject, now: Moment) -> Answer {
+pub(crate) fn room_known(
+    model: &Model,
+    vhost: &VhostName,
+    scope: &Subject,
+    now: Moment,
+) -> Judgement {
     if let Subject::Queue { name, .. } = scope {
         let topology = model.topology(vhost, [name], now);
         let found = known(&topology, model, vhost, name, now);
@@ -103,7 +108,7 @@ pub(crate) fn of_policy(
 }
 
 /// Whether a change of policies costs messages only in the queues that its plan `named`.
-pub(crate) fn loses_only(outcome: Option<PolicyOutcome>, named: &[QueueName]) -> Answer {
+pub(crate) fn loses_only(outcome: Option<PolicyOutcome>, named: &[QueueName]) -> Judgement {
     let outcome = outcome.unwrap_or_default();
     let losses = outcome
         .intended

@@ -17,7 +17,7 @@ struct Gap {
 }
 
 /// Whether the data is current enough to change the target.
-pub(crate) fn around(target: Target<'_>) -> Answer {
+pub(crate) fn around(target: Target<'_>) -> Judgement {
     let queues = queue_list(target).filter(|_| target.is_running());
     if target.action.requirements().runs_commands() {
         return judged(target.model, of_target(target).chain(queues));
@@ -28,7 +28,7 @@ pub(crate) fn around(target: Target<'_>) -> Answer {
 }
 
 /// Whether the data is current enough to change every member.
-pub(crate) fn everywhere(target: Target<'_>) -> Answer {
+pub(crate) fn everywhere(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let runs = |(_, node): (_, &NodeName)| model.node(node, now).state == NodeState::Running;
     let queues = queue_list(target).filter(|_| model.inventory.nodes().any(runs));
@@ -36,7 +36,7 @@ pub(crate) fn everywhere(target: Target<'_>) -> Answer {
 }
 
 /// Whether the data is current enough to change HAProxy or keepalived.
-pub(crate) fn front(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
+pub(crate) fn front(model: &Model, host: &HostName, program: Front, now: Moment) -> Judgement {
     let known = match program {
         Front::Haproxy => {
             let known = model.services.get(host);
@@ -52,7 +52,7 @@ pub(crate) fn front(model: &Model, host: &HostName, program: Front, now: Moment)
     judged(model, std::iter::once(known))
 }
 
-fn judged(model: &Model, sources: impl Iterator<Item = Source>) -> Answer {
+fn judged(model: &Model, sources: impl Iterator<Item = Source>) -> Judgement {
     let (mut good, mut bad) = (Vec::new(), Vec::new());
     let mut may_pass = true;
     for source in sources {
@@ -68,7 +68,7 @@ fn judged(model: &Model, sources: impl Iterator<Item = Source>) -> Answer {
         return yes(good);
     }
     let answer = no(bad);
-    Answer { may_pass, ..answer }.instead(waiting(
+    Judgement { may_pass, ..answer }.instead(waiting(
         model,
         format!(
             "check the sources ({}) and try again when they answer",

@@ -16,7 +16,7 @@ pub(crate) fn needs(program: Front) -> &'static [SourceKind] {
     }
 }
 
-pub(crate) fn runs(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
+pub(crate) fn runs(model: &Model, host: &HostName, program: Front, now: Moment) -> Judgement {
     let silent = || unknown(format!("whether {program} runs on {host} is not known"));
     match program {
         Front::Haproxy => match model.haproxy_is_started(host, now) {
@@ -43,7 +43,7 @@ pub(crate) fn runs(model: &Model, host: &HostName, program: Front, now: Moment) 
 }
 
 /// Whether the program's own check accepts its files.
-pub(crate) fn accepts(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
+pub(crate) fn accepts(model: &Model, host: &HostName, program: Front, now: Moment) -> Judgement {
     let report = Model::report(&model.config_checks, host, SourceKind::ConfigCheck, now);
     let why = match report.map(|report| report.of(program)) {
         Ok(Fit::Fits) => return yes(format!("{program} on {host} accepts its configuration")),
@@ -69,7 +69,7 @@ pub(crate) fn accepts(model: &Model, host: &HostName, program: Front, now: Momen
 }
 
 /// Whether a VIP is on this host and on no other.
-pub(crate) fn holds(model: &Model, host: &HostName, address: IpAddr, now: Moment) -> Answer {
+pub(crate) fn holds(model: &Model, host: &HostName, address: IpAddr, now: Moment) -> Judgement {
     let vip = model.vip(address, now);
     let own = model.inventory.speaker(host);
     match vip.holders.as_slice() {
@@ -88,7 +88,7 @@ pub(crate) fn holds(model: &Model, host: &HostName, address: IpAddr, now: Moment
 }
 
 /// Whether another host has the VIP. Only hosts that answer are asked.
-pub(crate) fn taken(model: &Model, from: &HostName, address: IpAddr, now: Moment) -> Answer {
+pub(crate) fn taken(model: &Model, from: &HostName, address: IpAddr, now: Moment) -> Judgement {
     let vip = model.vip(address, now);
     let own = model.inventory.speaker(from);
     let others: Vec<&HostName> = vip.holders.iter().filter(|host| *host != own).collect();
@@ -101,7 +101,12 @@ pub(crate) fn taken(model: &Model, from: &HostName, address: IpAddr, now: Moment
 }
 
 /// Whether a VIP is on this host alone, or on any single one, as far as the hosts say.
-pub(crate) fn with(model: &Model, host: Option<&HostName>, address: IpAddr, now: Moment) -> Answer {
+pub(crate) fn with(
+    model: &Model,
+    host: Option<&HostName>,
+    address: IpAddr,
+    now: Moment,
+) -> Judgement {
     let vip = model.vip(address, now);
     let wanted = host.map(|host| model.inventory.speaker(host));
     match vip.holders.as_slice() {
@@ -113,7 +118,7 @@ pub(crate) fn with(model: &Model, host: Option<&HostName>, address: IpAddr, now:
 }
 
 /// Whether keepalived and its checks let a host hold a VIP.
-pub(crate) fn ready(model: &Model, host: &HostName, address: IpAddr, now: Moment) -> Answer {
+pub(crate) fn ready(model: &Model, host: &HostName, address: IpAddr, now: Moment) -> Judgement {
     let Some(entry) = model.inventory.host(host) else {
         return unknown(format!("{host} is not in your configuration"));
     };
@@ -125,7 +130,7 @@ pub(crate) fn ready(model: &Model, host: &HostName, address: IpAddr, now: Moment
 }
 
 /// Whether clients are served while `program` is down on `host`.
-pub(crate) fn can_stop(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Answer {
+pub(crate) fn can_stop(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Judgement {
     let vips = model.vips(now);
     match program {
         Front::Haproxy => {
@@ -139,24 +144,29 @@ pub(crate) fn can_stop(model: &Model, host: &HostEntry, program: Front, now: Mom
             }
         }
         Front::Keepalived if vips.is_empty() => moot("no VIP is declared"),
-        Front::Keepalived => Answer::gravest(vips.iter().map(|vip| keeps(model, vip, host, now))),
+        Front::Keepalived => {
+            Judgement::gravest(vips.iter().map(|vip| keeps(model, vip, host, now)))
+        }
     }
 }
 
 /// Whether keepalived moves the VIP away from a host without HAProxy depends on its check script.
-fn still_there(host: &HostName, vip: &VipView) -> Answer {
+fn still_there(host: &HostName, vip: &VipView) -> Judgement {
     let address = vip.address;
     no(format!(
         "{host} holds {address}: clients are refused there until keepalived moves it, if it does"
     ))
-    .instead("move the VIP first: vip-move")
+    .instead(advice!(
+        "move the VIP first: {}",
+        Runbook::VipMove.command()
+    ))
 }
 
 fn serves(model: &Model, host: &HostName, now: Moment) -> bool {
     model.haproxy_runs(host, now) == Some(true)
 }
 
-fn other_balancers(model: &Model, host: &HostEntry, now: Moment) -> Answer {
+fn other_balancers(model: &Model, host: &HostEntry, now: Moment) -> Judgement {
     let others = model.inventory.balancers().map(|(other, _)| &other.name);
     let others: Vec<&HostName> = others.filter(|other| **other != host.name).collect();
     let (up, rest): (Vec<&HostName>, Vec<&HostName>) = others
@@ -174,7 +184,7 @@ fn other_balancers(model: &Model, host: &HostEntry, now: Moment) -> Answer {
 }
 
 /// Whether a VIP leads clients to a running HAProxy once keepalived on `host` has stopped.
-fn keeps(model: &Model, vip: &VipView, host: &HostEntry, now: Moment) -> Answer {
+fn keeps(model: &Model, vip: &VipView, host: &HostEntry, now: Moment) -> Judgement {
     let address = vip.address;
     let own = model.inventory.speaker(&host.name);
     let others = vip.holders.iter().filter(|holder| *holder != own);
@@ -201,7 +211,7 @@ fn keeps(model: &Model, vip: &VipView, host: &HostEntry, now: Moment) -> Answer 
 }
 
 /// Whether clients are served at `host` once keepalived brings the VIP there.
-pub(crate) fn awaits(model: &Model, host: &HostEntry, now: Moment) -> Answer {
+pub(crate) fn awaits(model: &Model, host: &HostEntry, now: Moment) -> Judgement {
     let name = &host.name;
     if host.balancer.is_none() {
         return moot(format!("your configuration names no HAProxy on {name}"));
@@ -211,7 +221,14 @@ pub(crate) fn awaits(model: &Model, host: &HostEntry, now: Moment) -> Answer {
         Some(false) => no(format!(
             "HAProxy is not running on {name}: clients would be refused once the VIP is there"
         ))
-        .instead(format!("start it first: service {name} haproxy start")),
+        .instead(advice!(
+            "start it first: {}",
+            Runbook::Service
+                .command()
+                .word(name)
+                .word("haproxy")
+                .word("start")
+        )),
         None => warning(format!("whether HAProxy runs on {name} is not known")),
     }
 }

@@ -23,7 +23,7 @@ pub(crate) fn holds_nothing(target: Target<'_>) -> bool {
     held.is_some_and(|held| held.is_fresh())
 }
 
-pub(crate) fn holdings(target: Target<'_>) -> Answer {
+pub(crate) fn holdings(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     if target.state != NodeState::Running {
         return warning(
@@ -78,14 +78,17 @@ pub(crate) fn holdings(target: Target<'_>) -> Answer {
 }
 
 /// Applies `judge` to the target and the member that it joins through.
-pub(crate) fn between(target: Target<'_>, judge: fn(Target<'_>, &NodeName) -> Answer) -> Answer {
+pub(crate) fn between(
+    target: Target<'_>,
+    judge: fn(Target<'_>, &NodeName) -> Judgement,
+) -> Judgement {
     match target.via {
         Some(via) => judge(target, via),
         None => moot("no other member takes part"),
     }
 }
 
-pub(crate) fn copies(target: Target<'_>, via: &NodeName) -> Answer {
+pub(crate) fn copies(target: Target<'_>, via: &NodeName) -> Judgement {
     let node = target.node;
     if target.state == NodeState::Running {
         let copied = copied(" of both");
@@ -108,7 +111,7 @@ pub(crate) fn copied(of: &str) -> String {
     )
 }
 
-pub(crate) fn versions(target: Target<'_>) -> Answer {
+pub(crate) fn versions(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let running = status(target)
         .ok()
@@ -133,7 +136,7 @@ pub(crate) fn versions(target: Target<'_>) -> Answer {
     }
 }
 
-pub(crate) fn cookie(target: Target<'_>, via: &NodeName) -> Answer {
+pub(crate) fn cookie(target: Target<'_>, via: &NodeName) -> Judgement {
     let (model, node, now) = (target.model, target.node, target.now);
     let shared = cookie_shared(model, node, via, now).unwrap_or_else(unknown);
     match shared.verdict {
@@ -141,12 +144,12 @@ pub(crate) fn cookie(target: Target<'_>, via: &NodeName) -> Answer {
             "the Erlang cookies could not be compared: {}",
             shared.words()
         )),
-        Verdict::Failed => shared.instead(format!("align it: cookie-align {node}")),
+        Verdict::Failed => shared.instead(advice!("align it: {}", Runbook::CookieAlign.on(node))),
         Verdict::Passed | Verdict::NotApplicable | Verdict::Warning => shared,
     }
 }
 
-pub(crate) fn handshake(target: Target<'_>, via: &NodeName) -> Answer {
+pub(crate) fn handshake(target: Target<'_>, via: &NodeName) -> Judgement {
     if target.state != NodeState::Running {
         return warning(format!(
             "the node is not running, so its connection to {via} was not tested"
@@ -169,7 +172,7 @@ pub(crate) fn handshake(target: Target<'_>, via: &NodeName) -> Answer {
     }
 }
 
-pub(crate) fn names(target: Target<'_>, via: &NodeName) -> Answer {
+pub(crate) fn names(target: Target<'_>, via: &NodeName) -> Judgement {
     let Target { model, now, .. } = target;
     let (mut good, mut bad, mut gaps) = (Vec::new(), Vec::new(), Vec::new());
     for (by, of) in [(target.node, via), (via, target.node)] {
@@ -198,7 +201,7 @@ pub(crate) fn names(target: Target<'_>, via: &NodeName) -> Answer {
 }
 
 /// Whether the host of `by` resolves the host of `of` to its configured address.
-fn found(model: &Model, by: &NodeName, of: &NodeName, now: Moment) -> Answer {
+fn found(model: &Model, by: &NodeName, of: &NodeName, now: Moment) -> Judgement {
     let entries = (model.inventory.host_of(by), model.inventory.host_of(of));
     let (Some(here), Some(there)) = entries else {
         return unknown(format!("the hosts of {by} and {of} are not both declared"));
@@ -224,7 +227,7 @@ fn found(model: &Model, by: &NodeName, of: &NodeName, now: Moment) -> Answer {
 }
 
 /// Whether the hosts of both reach each other's ports.
-pub(crate) fn ports(target: Target<'_>, via: &NodeName) -> Answer {
+pub(crate) fn ports(target: Target<'_>, via: &NodeName) -> Judgement {
     let pairs = [(target.node, via), (via, target.node)];
     let answer = reached(target.model, pairs, target.now);
     // Its Erlang VM reaches the other one now, so only the reverse direction can be closed.
@@ -240,7 +243,7 @@ pub(crate) fn reached<'a>(
     model: &Model,
     pairs: impl IntoIterator<Item = (&'a NodeName, &'a NodeName)>,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let (mut good, mut doubts, mut bad) = (Vec::new(), Vec::new(), Vec::new());
     for (by, of) in pairs {
         let report = match own_word(model, by, &model.names, SourceKind::Names, now) {
@@ -296,7 +299,7 @@ pub(crate) fn reached<'a>(
     }
 }
 
-pub(crate) fn curable(target: Target<'_>) -> Answer {
+pub(crate) fn curable(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     if target.is_blank() {
         return moot("it is up, and blank");
@@ -321,7 +324,9 @@ pub(crate) fn curable(target: Target<'_>) -> Answer {
             yes(words)
         }
         StartFault::Other => warning(words),
-        StartFault::Cookie => no(words).instead(format!("cookie-align {}", target.node)),
+        StartFault::Cookie => no(words).instead(Advice::from(
+            Runbook::CookieAlign.command().word(&target.node),
+        )),
         StartFault::Tables
         | StartFault::Leader
         | StartFault::DiskFull

@@ -11,7 +11,7 @@ use crate::runbook::prelude::*;
 const SEE_ALL: &str = "make all queues visible: a user sees only the queues in virtual hosts where \
     it has permissions (`rabbitmqctl set_permissions -p VHOST USER '^$' '^$' '^$'`)";
 
-pub(crate) fn losses(target: Target<'_>) -> Answer {
+pub(crate) fn losses(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let impact = model.removal_impact(target.node, now);
     let deleted = Ranking::new(model.deleted_with(target.node, now)).map(|names| {
@@ -33,7 +33,7 @@ pub(crate) fn losses(target: Target<'_>) -> Answer {
     }
 }
 
-pub(crate) fn backup(target: Target<'_>) -> Answer {
+pub(crate) fn backup(target: Target<'_>) -> Judgement {
     let Some((keeper, is_reached)) = target.keeper() else {
         return no("no other member is running: the definitions would be lost with this node")
             .instead(aiming(target.model, "bring another member up first"));
@@ -48,29 +48,35 @@ pub(crate) fn backup(target: Target<'_>) -> Answer {
     }
 }
 
-pub(crate) fn disc(target: Target<'_>) -> Answer {
+pub(crate) fn disc(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     if model.capability(now).store == Some(MetadataStore::Khepri) {
         return moot("Khepri has only disc members");
     }
     match model.another_disc_member(target.node, now) {
         Some(true) => yes("there is one"),
-        Some(false) => no(format!("{} is the only disc member", target.node))
-            .instead("turn a RAM member into a disc member first: node-type NODE disc"),
+        Some(false) => no(format!("{} is the only disc member", target.node)).instead(advice!(
+            "turn a RAM member into a disc member first: {}",
+            Runbook::NodeType.command().placeholder("NODE").word("disc")
+        )),
         None => unknown("whether another member is a disc member is not known"),
     }
 }
 
 /// Quorum queues survive the permanent loss of a replica.
-pub(crate) fn replicas(target: Target<'_>) -> Answer {
+pub(crate) fn replicas(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let impact = model.removal_impact(target.node, now);
     if !impact.stranded.is_empty() {
         let mut instead = super::cluster::others_first(model, target.node, now);
         if target.state == NodeState::Unreachable {
-            instead = format!(
-                "{instead}; if hosts are lost for good, {} saves those queues",
-                model.aim.run("recover-lost-node --fenced")
+            instead = advice!(
+                "{}; if hosts are lost for good, {} saves those queues",
+                instead,
+                Runbook::RecoverLostNode
+                    .command()
+                    .left_open("--fenced")
+                    .run(&model.aim)
             );
         }
         return no(format!(
@@ -85,11 +91,14 @@ pub(crate) fn replicas(target: Target<'_>) -> Answer {
         // 3.10 lists no replicas for a stream that has lost its leader.
         if impact.gap.is_none() && matches!(target.state, NodeState::Down | NodeState::Unreachable)
         {
-            return unknown(words).instead(format!(
+            return unknown(words).instead(advice!(
                 "start {} again, so that they are listed; if its host is lost for good, switch \
                  it off and run {}",
                 target.node,
-                model.aim.run("recover-lost-node --fenced")
+                Runbook::RecoverLostNode
+                    .command()
+                    .left_open("--fenced")
+                    .run(&model.aim)
             ));
         }
         return unknown(words);
@@ -109,7 +118,7 @@ pub(crate) fn replicas(target: Target<'_>) -> Answer {
     warning(vec![even, words])
 }
 
-pub(crate) fn unreplicated(target: Target<'_>) -> Answer {
+pub(crate) fn unreplicated(target: Target<'_>) -> Judgement {
     let (model, node, now) = (target.model, target.node, target.now);
     let impact = model.removal_impact(node, now);
     let gap = unseen(&impact);
@@ -119,8 +128,9 @@ pub(crate) fn unreplicated(target: Target<'_>) -> Answer {
         return no(format!(
             "wiping {node} would destroy {replicas} still needed by the other members: {names}"
         ))
-        .instead(format!(
-            "remove them first: quorum-shrink {node}; for streams, rabbitmq-streams delete_replica"
+        .instead(advice!(
+            "remove them first: {}; for streams, rabbitmq-streams delete_replica",
+            Runbook::QuorumShrink.on(node)
         ));
     }
     gap.map_or_else(|| yes("none"), unknown)
@@ -135,7 +145,7 @@ fn unseen(impact: &RemovalImpact) -> Option<String> {
         .then(|| format!("the replicas of {} are not known", some(&impact.unplaced)))
 }
 
-pub(crate) fn death(target: Target<'_>) -> Answer {
+pub(crate) fn death(target: Target<'_>) -> Judgement {
     let (model, node, now) = (target.model, target.node, target.now);
     let evidence = model.node(node, now).evidence;
     match target.state {
@@ -165,7 +175,8 @@ pub(crate) fn death(target: Target<'_>) -> Answer {
         }
         NodeState::Starting | NodeState::Restarting | NodeState::Hung => {
             let line = format!("{node} is {}, not down", target.state.words());
-            no([vec![line], evidence].concat()).instead(format!("stop it first: stop-node {node}"))
+            no([vec![line], evidence].concat())
+                .instead(advice!("stop it first: {}", Runbook::StopNode.on(node)))
         }
         NodeState::NotRunning | NodeState::Unknown => {
             let line = format!("whether {node} is really down is not known");
@@ -178,7 +189,7 @@ pub(crate) fn death(target: Target<'_>) -> Answer {
 }
 
 /// Whether no cluster depends on the data of a node any more.
-pub(crate) fn stranger(target: Target<'_>) -> Answer {
+pub(crate) fn stranger(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let (node, own) = (target.node, &target.host.name);
     let (mut lists, mut denies) = (Vec::new(), Vec::new());
@@ -197,7 +208,11 @@ pub(crate) fn stranger(target: Target<'_>) -> Answer {
     let mates = mates.filter(|mate| *mate != node && model.lists(mate, node, now) != Some(false));
     lists.extend(mates.map(|mate| format!("{node} reports that it is clustered with {mate}")));
     if !lists.is_empty() {
-        no(lists).instead(format!("take it out first: leave {node}, or forget {node}"))
+        no(lists).instead(advice!(
+            "take it out first: {}, or {}",
+            Runbook::Leave.on(node),
+            Runbook::Forget.on(node)
+        ))
     } else if denies.is_empty() {
         unknown(format!("no member reports whether {node} is a member"))
             .instead(aiming(model, "bring a member up first"))

@@ -8,7 +8,12 @@ use crate::model::observation::FailureKind;
 use crate::model::shutdown::Patience;
 use crate::runbook::prelude::*;
 
-pub(crate) fn peers_see(model: &Model, node: &NodeName, state: NodeState, now: Moment) -> Answer {
+pub(crate) fn peers_see(
+    model: &Model,
+    node: &NodeName,
+    state: NodeState,
+    now: Moment,
+) -> Judgement {
     let peers = model.peers_say(node, now);
     if peers.is_empty() {
         return unknown(format!("no other member can be asked about {node}"));
@@ -42,7 +47,12 @@ pub(crate) fn peers_see(model: &Model, node: &NodeName, state: NodeState, now: M
     }
 }
 
-pub(crate) fn host_sees(model: &Model, node: &NodeName, state: NodeState, now: Moment) -> Answer {
+pub(crate) fn host_sees(
+    model: &Model,
+    node: &NodeName,
+    state: NodeState,
+    now: Moment,
+) -> Judgement {
     let seen = model.node(node, now);
     let failure = seen
         .host
@@ -61,7 +71,7 @@ pub(crate) fn host_sees(model: &Model, node: &NodeName, state: NodeState, now: M
     so(seen.state == state, words)
 }
 
-pub(crate) fn does_not_run(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn does_not_run(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let seen = model.node(node, now);
     if seen.state == NodeState::Running {
         no(format!("{node} runs now"))
@@ -77,7 +87,7 @@ pub(super) fn evidence(view: &NodeView<'_>) -> String {
     format!("{}: {}", view.name, view.evidence.join("; "))
 }
 
-pub(crate) fn self_reports(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn self_reports(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let Some(host) = model.inventory.host_of(node) else {
         return unknown(format!("the host of {node} is not in your configuration"));
     };
@@ -90,7 +100,7 @@ pub(crate) fn self_reports(model: &Model, node: &NodeName, now: Moment) -> Answe
 }
 
 /// Why a member's own API does not report its state. A closed one opens once its app runs.
-pub(super) fn silence(model: &Model, node: &NodeName) -> Answer {
+pub(super) fn silence(model: &Model, node: &NodeName) -> Judgement {
     let host = model.inventory.host_of(node);
     let api = format!("the management API of {node}");
     match host.and_then(|host| model.brokers.get(&host.name)?.failure()) {
@@ -102,7 +112,7 @@ pub(super) fn silence(model: &Model, node: &NodeName) -> Answer {
     }
 }
 
-pub(crate) fn others_unchanged(model: &Model, running: &[NodeName], now: Moment) -> Answer {
+pub(crate) fn others_unchanged(model: &Model, running: &[NodeName], now: Moment) -> Judgement {
     let (mut gone, mut gaps) = (Vec::new(), Vec::new());
     for name in running {
         let state = model.node(name, now).state;
@@ -112,10 +122,10 @@ pub(crate) fn others_unchanged(model: &Model, running: &[NodeName], now: Moment)
             gaps.push(format!("whether {name} still runs is unknown"));
         }
     }
-    Answer::weighed(&gone, &gaps, "the other members run as before".to_owned())
+    Judgement::weighed(&gone, &gaps, "the other members run as before".to_owned())
 }
 
-pub(crate) fn drained(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn drained(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     match model.node(node, now).draining {
         Some(true) => yes(format!("{node} is in maintenance mode")),
         Some(false) => no(format!("{node} is not in maintenance mode")),
@@ -149,11 +159,11 @@ fn lists<'a>(
     Some((lists, denies))
 }
 
-fn silent(by: &NodeName) -> Answer {
+fn silent(by: &NodeName) -> Judgement {
     unknown(format!("{by} does not list its members"))
 }
 
-pub(crate) fn member(model: &Model, node: &NodeName, by: &NodeName, now: Moment) -> Answer {
+pub(crate) fn member(model: &Model, node: &NodeName, by: &NodeName, now: Moment) -> Judgement {
     match lists(model, node, by, now) {
         None => silent(by),
         Some((lists, denies)) if denies.is_empty() => {
@@ -166,7 +176,7 @@ pub(crate) fn member(model: &Model, node: &NodeName, by: &NodeName, now: Moment)
     }
 }
 
-pub(crate) fn not_member(model: &Model, node: &NodeName, by: &NodeName, now: Moment) -> Answer {
+pub(crate) fn not_member(model: &Model, node: &NodeName, by: &NodeName, now: Moment) -> Judgement {
     match lists(model, node, by, now) {
         None => silent(by),
         Some((lists, denies)) if lists.is_empty() => yes(format!(
@@ -180,7 +190,7 @@ pub(crate) fn not_member(model: &Model, node: &NodeName, by: &NodeName, now: Mom
     }
 }
 
-pub(crate) fn forgotten(model: &Model, node: &NodeName, on: &NodeName, now: Moment) -> Answer {
+pub(crate) fn forgotten(model: &Model, node: &NodeName, on: &NodeName, now: Moment) -> Judgement {
     match model.lists(on, node, now) {
         Some(true) => return no(format!("{on} still lists {node} as a member")),
         Some(false) => return yes(format!("{on} does not list {node} as a member")),
@@ -197,12 +207,12 @@ pub(crate) fn forgotten(model: &Model, node: &NodeName, on: &NodeName, now: Mome
     }
 }
 
-pub(crate) fn alone(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn alone(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let status = own_word(model, node, &model.statuses, SourceKind::NodeStatus, now);
     solitude(node, status)
 }
 
-fn solitude(node: &NodeName, status: Result<&NodeStatus, String>) -> Answer {
+fn solitude(node: &NodeName, status: Result<&NodeStatus, String>) -> Judgement {
     let status = match status {
         Ok(status) => status,
         Err(why) => return unknown(format!("{node} does not report its status: {why}")),
@@ -217,7 +227,7 @@ fn solitude(node: &NodeName, status: Result<&NodeStatus, String>) -> Answer {
     }
 }
 
-pub(crate) fn standalone(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn standalone(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     solitude(
         node,
         own_word(model, node, &model.contents, SourceKind::Contents, now),
@@ -225,7 +235,7 @@ pub(crate) fn standalone(model: &Model, node: &NodeName, now: Moment) -> Answer 
 }
 
 /// A fresh node has one virtual host, one user, and nothing else to lose.
-pub(crate) fn blank(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn blank(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let status = own_word(model, node, &model.contents, SourceKind::Contents, now);
     let alone = solitude(node, status.clone());
     if !alone.holds() {
@@ -241,7 +251,7 @@ pub(crate) fn blank(model: &Model, node: &NodeName, now: Moment) -> Answer {
     }
 }
 
-pub(crate) fn type_is(model: &Model, node: &NodeName, kind: NodeType, now: Moment) -> Answer {
+pub(crate) fn type_is(model: &Model, node: &NodeName, kind: NodeType, now: Moment) -> Judgement {
     let own = model.inventory.host_of(node).map(|host| &host.name);
     let views = model.views(now).filter(|(host, _)| Some(*host) != own);
     let says = views.filter_map(|(host, report)| Some((host, report.node(node)?.node_type?)));
@@ -257,7 +267,7 @@ pub(crate) fn type_is(model: &Model, node: &NodeName, kind: NodeType, now: Momen
     no(format!("{node} is {}", and(other.iter().map(words))))
 }
 
-pub(crate) fn cluster_named(model: &Model, name: &ClusterName, now: Moment) -> Answer {
+pub(crate) fn cluster_named(model: &Model, name: &ClusterName, now: Moment) -> Judgement {
     let (mut so, mut other) = (Vec::new(), Vec::new());
     for (host, report) in model.member_views(now) {
         match &report.cluster_name {

@@ -42,7 +42,7 @@ pub(in crate::runbook) fn is_open(
     zone: &str,
     openings: &[Opening],
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let zones = &report(model, on, now)?.zones;
     let Some(zone) = zones.iter().find(|it| it.name == zone) else {
         return Ok(no(format!("the firewall of {on} no longer has {zone}")));
@@ -56,7 +56,7 @@ pub(in crate::runbook) fn is_open(
 }
 
 /// Whether the hosts of all these brokers reach each other.
-pub(in crate::runbook) fn met(model: &Model, nodes: &[NodeName], now: Moment) -> Answer {
+pub(in crate::runbook) fn met(model: &Model, nodes: &[NodeName], now: Moment) -> Judgement {
     if nodes.len() < 2 {
         return moot("there is only one broker");
     }
@@ -78,7 +78,7 @@ pub(in crate::runbook) fn listens_only_at(
     on: &HostName,
     at: SocketAddr,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let Some(sockets) = model.service(on, now).and_then(|it| it.listening.as_ref()) else {
         return unknown(format!("the listening sockets of {on} are not known"));
     };

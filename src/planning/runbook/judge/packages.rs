@@ -17,7 +17,7 @@ pub(crate) fn installed(
     host: &HostName,
     packages: &[Package],
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let report = match Model::report(&model.packages, host, SourceKind::Packages, now) {
         Ok(report) => report,
         Err(why) => return unknown(format!("what is installed on {host} is not known: {why}")),

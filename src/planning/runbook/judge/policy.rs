@@ -40,7 +40,7 @@ fn unanimous(
     now: Moment,
     differs: impl Fn(&PolicyView) -> Option<String>,
     so: &str,
-) -> Answer {
+) -> Judgement {
     let (said, silent) = views(model, now);
     let other = said.iter();
     let other = other.filter_map(|(host, view)| Some(format!("{host} {}", differs(view)?)));
@@ -56,7 +56,7 @@ fn unanimous(
     }
 }
 
-pub(crate) fn is(model: &Model, rule: &PolicyRule, now: Moment) -> Answer {
+pub(crate) fn is(model: &Model, rule: &PolicyRule, now: Moment) -> Judgement {
     let name = &rule.name;
     let differs = |view: &PolicyView| {
         let known = Policies::of(&view.policies, &rule.vhost, Support::of(model, now));
@@ -80,7 +80,7 @@ fn body(rule: &PolicyRule) -> String {
     )
 }
 
-pub(crate) fn none(model: &Model, vhost: &VhostName, name: &PolicyName, now: Moment) -> Answer {
+pub(crate) fn none(model: &Model, vhost: &VhostName, name: &PolicyName, now: Moment) -> Judgement {
     let differs = |view: &PolicyView| {
         let mut known = view.policies.iter();
         let found = known.any(|policy| policy.vhost == *vhost && policy.name == name.0);
@@ -192,7 +192,7 @@ impl<'a> Held<'a> {
     }
 }
 
-pub(crate) fn in_force(Others { said, by, support }: &Others<'_>, rule: &PolicyRule) -> Answer {
+pub(crate) fn in_force(Others { said, by, support }: &Others<'_>, rule: &PolicyRule) -> Judgement {
     let mut words = String::new();
     for (host, view) in said {
         let held = Held::new(view, rule, *support);
@@ -238,7 +238,7 @@ pub(crate) fn nowhere(
     Others { said, by, .. }: &Others<'_>,
     vhost: &VhostName,
     name: &PolicyName,
-) -> Answer {
+) -> Judgement {
     let mut silent = 0;
     for (host, view) in said {
         let own = view.queues.rows.iter().filter(|row| row.vhost == *vhost);
@@ -267,7 +267,7 @@ pub(crate) fn in_sync(
     Others { said, by, .. }: &Others<'_>,
     vhost: &VhostName,
     queue: &QueueName,
-) -> Answer {
+) -> Judgement {
     let mut copies = 0;
     for (host, view) in said {
         let mut rows = view.queues.rows.iter();

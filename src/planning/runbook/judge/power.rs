@@ -24,7 +24,7 @@ fn up(
     (up, gaps)
 }
 
-pub(crate) fn stopped(model: &Model, nodes: &[NodeName], now: Moment) -> Answer {
+pub(crate) fn stopped(model: &Model, nodes: &[NodeName], now: Moment) -> Judgement {
     let (up, gaps) = up(model, nodes, now, |view| view.state.is_out_of_sight());
     let mut answering = model.views(now).map(|(host, _)| host).peekable();
     let peers = if answering.peek().is_none() {
@@ -33,22 +33,22 @@ pub(crate) fn stopped(model: &Model, nodes: &[NodeName], now: Moment) -> Answer 
         format!("not seen running by {}", and(answering))
     };
     let holds = format!("their hosts show no Erlang VM of {}; {peers}", and(nodes));
-    Answer::weighed(&up, &gaps, holds)
+    Judgement::weighed(&up, &gaps, holds)
 }
 
 /// A host that does not answer is not a contradiction: a member that was given up as lost is not
 /// expected to answer. For a node without a declared host, only the reports of others count.
-pub(crate) fn none_runs(model: &Model, nodes: &[NodeName], now: Moment) -> Answer {
+pub(crate) fn none_runs(model: &Model, nodes: &[NodeName], now: Moment) -> Judgement {
     let is_open = |view: &NodeView<'_>| view.state == NodeState::Unknown && view.host.is_some();
     let (up, gaps) = up(model, nodes, now, is_open);
-    Answer::weighed(&up, &gaps, format!("nobody sees {} running", and(nodes)))
+    Judgement::weighed(&up, &gaps, format!("nobody sees {} running", and(nodes)))
 }
 
 fn unit<'a>(model: &'a Model, node: &NodeName, now: Moment) -> Option<&'a UnitState> {
     model.service(host_of(model, node)?, now)?.rabbitmq.as_ref()
 }
 
-pub(crate) fn service_not_failed(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn service_not_failed(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let service = service(model, node);
     match unit(model, node, now) {
         None => unknown(format!("the host of {node} does not report its services")),
@@ -63,7 +63,7 @@ fn service<'a>(model: &'a Model, node: &NodeName) -> &'a str {
     host.map_or("its service", |host| host.services.broker.as_str())
 }
 
-pub(crate) fn accepts_clients(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn accepts_clients(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let known = model.node(node, now).known;
     match known.service.as_ref().and_then(|service| service.listens) {
         Some(true) => yes(format!("the AMQP port of {node} is open")),
@@ -72,7 +72,7 @@ pub(crate) fn accepts_clients(model: &Model, node: &NodeName, now: Moment) -> An
     }
 }
 
-pub(crate) fn runtime_up(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn runtime_up(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let view = model.node(node, now);
     let services = host_of(model, node).and_then(|host| model.service(host, now));
     let runtimes = services.and_then(|services| services.runtimes.as_ref());
@@ -103,7 +103,7 @@ pub(crate) fn runtime_up(model: &Model, node: &NodeName, now: Moment) -> Answer 
     no(words)
 }
 
-pub(crate) fn run_together(model: &Model, nodes: &[NodeName], now: Moment) -> Answer {
+pub(crate) fn run_together(model: &Model, nodes: &[NodeName], now: Moment) -> Judgement {
     let (mut not, mut gaps, mut odd) = (Vec::new(), Vec::new(), Vec::new());
     for node in nodes {
         let view = model.node(node, now);
@@ -130,7 +130,7 @@ pub(crate) fn run_together(model: &Model, nodes: &[NodeName], now: Moment) -> An
     } else {
         format!("{all} run; {}", odd.join("; "))
     };
-    Answer::weighed(&not, &gaps, holds)
+    Judgement::weighed(&not, &gaps, holds)
 }
 
 /// A member whose own API answers with an error (seen on 3.10.8: 500, because a table of tracked

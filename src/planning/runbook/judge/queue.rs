@@ -17,7 +17,7 @@ fn row(
     vhost: &VhostName,
     queue: &QueueName,
     now: Moment,
-) -> Result<QueueRow, Answer> {
+) -> Result<QueueRow, Judgement> {
     let row = model.queue_at(vhost, queue, now);
     row.map_err(|fault| match fault {
         NoQueue::Absent => no(format!("vhost {vhost} has no queue {queue}"))
@@ -34,8 +34,8 @@ pub(crate) fn of(
     vhost: &VhostName,
     queue: &QueueName,
     now: Moment,
-    judge: impl FnOnce(&QueueRow) -> Answer,
-) -> Answer {
+    judge: impl FnOnce(&QueueRow) -> Judgement,
+) -> Judgement {
     match row(model, vhost, queue, now) {
         Ok(row) => judge(&row),
         Err(answer) => answer,
@@ -43,7 +43,7 @@ pub(crate) fn of(
 }
 
 /// Reads the default queue type from the list of virtual hosts.
-pub(crate) fn quorum_by_default(model: &Model) -> Answer {
+pub(crate) fn quorum_by_default(model: &Model) -> Judgement {
     let kind = Resource::Vhosts;
     let column = |id: &str| kind.spec().fields.iter().position(|field| field.id == id);
     let page = model.resources.of(&Subject::Resources(kind));
@@ -67,7 +67,7 @@ pub(crate) fn there(
     vhost: &VhostName,
     queue: &QueueName,
     now: Moment,
-) -> (Answer, Option<QueueRow>) {
+) -> (Judgement, Option<QueueRow>) {
     match row(model, vhost, queue, now) {
         Ok(row) => (yes(format!("{queue} is a {} queue", kind(&row))), Some(row)),
         Err(answer) => (answer, None),
@@ -84,7 +84,7 @@ fn kind(row: &QueueRow) -> &str {
 }
 
 /// Only the connection that declared an exclusive queue may use or delete it.
-pub(crate) fn free(row: &QueueRow) -> Answer {
+pub(crate) fn free(row: &QueueRow) -> Judgement {
     // Only a classic queue can be exclusive, and 3.12 leaves the field out for a stream without a leader.
     let is_replicated = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
     match row.exclusive.or(is_replicated.then_some(false)) {
@@ -102,7 +102,7 @@ pub(crate) fn free(row: &QueueRow) -> Answer {
 }
 
 /// A broker may refuse to change a queue without a majority, or whose only node is down.
-pub(crate) fn served(row: &QueueRow) -> Answer {
+pub(crate) fn served(row: &QueueRow) -> Judgement {
     match trouble(row) {
         Some(trouble) => {
             let away = absent(row);
@@ -123,7 +123,7 @@ pub(crate) fn served(row: &QueueRow) -> Answer {
 
 /// Whether most of the ready messages are gone. Publishers do not wait for a purge, so a busy queue may
 /// never be seen empty.
-pub(crate) fn purged(row: &QueueRow, from: u64, series: Series) -> Answer {
+pub(crate) fn purged(row: &QueueRow, from: u64, series: Series) -> Judgement {
     let queue = &row.name;
     match Contents(row.figures()).purgeable(series) {
         Some(0) => yes(format!("no message is ready in {queue}")),
@@ -140,15 +140,15 @@ pub(crate) fn purged(row: &QueueRow, from: u64, series: Series) -> Answer {
     }
 }
 
-pub(crate) fn holds_none(row: &QueueRow) -> Answer {
+pub(crate) fn holds_none(row: &QueueRow) -> Judgement {
     none(row.figures().messages, row, "message")
 }
 
-pub(crate) fn has_no_consumer(row: &QueueRow) -> Answer {
+pub(crate) fn has_no_consumer(row: &QueueRow) -> Judgement {
     none(row.figures().consumers, row, "consumer")
 }
 
-fn none(figure: Option<u64>, row: &QueueRow, thing: &str) -> Answer {
+fn none(figure: Option<u64>, row: &QueueRow, thing: &str) -> Judgement {
     let name = &row.name;
     match figure {
         Some(0) => yes(format!("{name} has no {thing}")),
@@ -157,7 +157,7 @@ fn none(figure: Option<u64>, row: &QueueRow, thing: &str) -> Answer {
     }
 }
 
-pub(crate) fn gone(model: &Model, vhost: &VhostName, queue: &QueueName, now: Moment) -> Answer {
+pub(crate) fn gone(model: &Model, vhost: &VhostName, queue: &QueueName, now: Moment) -> Judgement {
     match model.queue_at(vhost, queue, now) {
         Ok(_) => no(format!("vhost {vhost} still has the queue {queue}")),
         Err(NoQueue::Absent) => yes(format!("vhost {vhost} has no queue {queue}")),
@@ -166,12 +166,15 @@ pub(crate) fn gone(model: &Model, vhost: &VhostName, queue: &QueueName, now: Mom
 }
 
 /// Whether copies of messages can be published.
-pub(crate) fn unblocked(model: &Model, now: Moment) -> Answer {
+pub(crate) fn unblocked(model: &Model, now: Moment) -> Judgement {
     match model.alarms(now).iter().find(|it| it.resource.has_limit()) {
         Some(Alarm { node, resource }) => no(format!(
             "the {resource} alarm on {node} would block the copies of the messages"
         ))
-        .instead(aiming(model, "end the alarm first: alarm-relief")),
+        .instead(aiming(
+            model,
+            advice!("end the alarm first: {}", Runbook::AlarmRelief.named()),
+        )),
         None if !model.sees_members() && model.checked_alarms(now).is_none() => {
             moot("not checked: the broker does not tell this user about alarms")
         }
@@ -189,7 +192,7 @@ pub(crate) fn moved(
     count: u64,
     had: (u64, u64),
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let held = |queue| match row(model, vhost, queue, now) {
         Err(answer) => Err(answer),
         Ok(row) => row
@@ -218,7 +221,7 @@ pub(crate) fn moved(
 }
 
 /// Whether `count` messages left a queue that held `had`.
-pub(crate) fn left(row: &QueueRow, count: u64, had: u64) -> Answer {
+pub(crate) fn left(row: &QueueRow, count: u64, had: u64) -> Judgement {
     let queue = &row.name;
     match row.figures().messages {
         Some(held) if had.saturating_sub(held) >= count => {
@@ -232,6 +235,6 @@ pub(crate) fn left(row: &QueueRow, count: u64, had: u64) -> Answer {
 }
 
 /// A condition that the operator did not ask for.
-pub(crate) fn not_asked() -> Answer {
+pub(crate) fn not_asked() -> Judgement {
     moot("not asked for")
 }

@@ -27,7 +27,7 @@ pub(crate) fn quorum(page: &QueuePage) -> impl Iterator<Item = &QueueRow> {
 }
 
 /// Whether the queues of a former member are gone, so that clients can declare them again.
-pub(crate) fn forgotten(page: &QueuePage, node: &NodeName) -> Answer {
+pub(crate) fn forgotten(page: &QueuePage, node: &NodeName) -> Judgement {
     let rows = page.rows.iter();
     match names(rows.filter(|row| is_classic(row) && row.leader.as_ref() == Some(node))) {
         Some(left) => no(format!("still listed on {node}: {left}")),
@@ -43,7 +43,7 @@ fn names<'a>(rows: impl IntoIterator<Item = &'a QueueRow>) -> Option<String> {
     names.peek().is_some().then(|| some(names))
 }
 
-pub(crate) fn no_replicas(page: &QueuePage, node: &NodeName) -> Answer {
+pub(crate) fn no_replicas(page: &QueuePage, node: &NodeName) -> Judgement {
     if let Some(left) = names(quorum(page).filter(|row| row.members.contains(node))) {
         no(format!("{node} still has replicas of {left}"))
     } else if let Some(open) = names(quorum(page).filter(|row| row.members.is_empty())) {
@@ -53,7 +53,7 @@ pub(crate) fn no_replicas(page: &QueuePage, node: &NodeName) -> Answer {
     }
 }
 
-pub(crate) fn all_replicas(page: &QueuePage, node: &NodeName) -> Answer {
+pub(crate) fn all_replicas(page: &QueuePage, node: &NodeName) -> Judgement {
     if let Some(lacking) = names(quorum(page).filter(|row| !row.members.contains(node))) {
         no(format!("{node} has no replica of {lacking}"))
     } else if let Some(offline) = names(quorum(page).filter(|row| !row.online.contains(node))) {
@@ -69,7 +69,7 @@ pub(crate) fn all_replicas(page: &QueuePage, node: &NodeName) -> Answer {
 }
 
 /// Like `all_replicas`, after `rabbitmq-queues grow NODE even`.
-pub(crate) fn restored(page: &QueuePage, node: &NodeName) -> Answer {
+pub(crate) fn restored(page: &QueuePage, node: &NodeName) -> Judgement {
     let here = || quorum(page).filter(|row| row.members.contains(node));
     if let Some(lacking) = names(quorum(page).filter(|row| Growth::Even.lacks(&row.members, node)))
     {
@@ -96,7 +96,7 @@ pub(crate) fn is_mirrored(row: &QueueRow) -> bool {
 /// (`rabbit_quorum_queue:filter_quorum_critical`). For a small group that is the better evidence,
 /// because it proves the group complete, while the list shows the leader's last statistics, which
 /// may be five seconds old. It also covers queues that could not be listed.
-pub(crate) fn replicas_online(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn replicas_online(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let doubtful = doubtful(model, now);
     let members = model.members().into_iter();
     let members = members.filter(|name| model.is_member(name, now) != Some(false));
@@ -191,7 +191,7 @@ fn doubtful(model: &Model, now: Moment) -> Vec<&NodeName> {
 
 /// Like `rabbitmq-upgrade await_online_synchronized_mirror`: one mirror that can take over is
 /// enough.
-pub(crate) fn mirrors_ready(model: &Model, node: &NodeName, now: Moment) -> Answer {
+pub(crate) fn mirrors_ready(model: &Model, node: &NodeName, now: Moment) -> Judgement {
     let (rows, gap) = model.queue_rows(now);
     let is_led = |row: &&QueueRow| row.leader.as_ref() == Some(node) && row.members.len() > 1;
     let mirrored = || rows.iter().filter(|row| is_classic(row)).filter(is_led);
@@ -209,7 +209,7 @@ pub(crate) fn mirrors_ready(model: &Model, node: &NodeName, now: Moment) -> Answ
 }
 
 /// Mirrored queues led by the target whose mirrors could not take over.
-pub(crate) fn mirrors_behind(target: Target<'_>) -> Answer {
+pub(crate) fn mirrors_behind(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     if model.capability(now).has_mirroring() == Some(false) {
         return moot("RabbitMQ 4.0 and later have no mirrored queues");
@@ -239,7 +239,7 @@ pub(crate) fn mirrors_behind(target: Target<'_>) -> Answer {
     }
 }
 
-pub(crate) fn listed(Target { model, now, .. }: Target<'_>) -> Answer {
+pub(crate) fn listed(Target { model, now, .. }: Target<'_>) -> Judgement {
     let gap = match model.all_queues(now) {
         Ok(page) => return yes(format!("there are {}", page.rows.len())),
         Err(gap) => gap,
@@ -258,7 +258,7 @@ pub(crate) fn listed(Target { model, now, .. }: Target<'_>) -> Answer {
 }
 
 /// Only a warning if there are few: the run waits for them before it takes the next leader away.
-pub(crate) fn mirrors_follow(Target { model, now, .. }: Target<'_>) -> Answer {
+pub(crate) fn mirrors_follow(Target { model, now, .. }: Target<'_>) -> Judgement {
     if model.capability(now).has_mirroring() == Some(false) {
         return moot("RabbitMQ 4.0 and later have no mirrored queues");
     }
@@ -278,10 +278,10 @@ pub(crate) fn mirrors_follow(Target { model, now, .. }: Target<'_>) -> Answer {
         return no(format!(
             "the mirrors of {count} queues synchronise only on request (ha-sync-mode)"
         ))
-        .instead(
-            "set \"ha-sync-mode\":\"automatic\" in their policy for the time being: \
-            policy-set NAME",
-        );
+        .instead(advice!(
+            "set \"ha-sync-mode\":\"automatic\" in their policy for the time being: {}",
+            Runbook::PolicySet.command().placeholder("NAME")
+        ));
     }
     let words = |row: &&QueueRow| {
         format!(
@@ -322,7 +322,7 @@ pub(crate) fn spread<'a>(
     model: &Model,
     rows: impl IntoIterator<Item = &'a QueueRow>,
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let version = model.capability(now).version;
     let moves_streams = version.is_none_or(|version| version.has(Feature::StreamRebalance));
     let mut running = model.nodes(now);
@@ -373,7 +373,7 @@ pub(crate) fn spread<'a>(
     yes(format!("{counts}; a fair share is {share}{limit}"))
 }
 
-pub(crate) fn up(page: &QueuePage) -> Answer {
+pub(crate) fn up(page: &QueuePage) -> Judgement {
     let faults = page.rows.iter().filter_map(|row| {
         let trouble = queue::trouble(row).filter(|trouble| *trouble != Trouble::Thin)?;
         Some(format!(
@@ -396,7 +396,7 @@ pub(crate) fn up(page: &QueuePage) -> Answer {
     }
 }
 
-pub(crate) fn back(model: &Model, at_least: u64, now: Moment) -> Answer {
+pub(crate) fn back(model: &Model, at_least: u64, now: Moment) -> Judgement {
     let recorded = format!("{at_least} that survive a restart were recorded at the stop");
     match model.queue_count(now) {
         None => unknown("how many queues there are is not known"),

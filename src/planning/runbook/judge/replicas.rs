@@ -14,7 +14,7 @@ pub(crate) fn names<'a>(queues: impl IntoIterator<Item = &'a QueueId>) -> Option
 }
 
 /// Whether every chosen queue has a current majority without `node`.
-pub(crate) fn spare(report: &ReplicaReport, node: &NodeName, choice: &ReplicaChoice) -> Answer {
+pub(crate) fn spare(report: &ReplicaReport, node: &NodeName, choice: &ReplicaChoice) -> Judgement {
     let with = |reserve| {
         let chosen = report.chosen(node, choice);
         names(chosen.filter_map(|(id, group)| (group.reserve(node) == reserve).then_some(id)))
@@ -36,7 +36,11 @@ pub(crate) fn spare(report: &ReplicaReport, node: &NodeName, choice: &ReplicaCho
 }
 
 /// Whether no chosen replica is left on `node`. A damaged one without a majority elsewhere stays.
-pub(crate) fn removed(report: &ReplicaReport, node: &NodeName, choice: &ReplicaChoice) -> Answer {
+pub(crate) fn removed(
+    report: &ReplicaReport,
+    node: &NodeName,
+    choice: &ReplicaChoice,
+) -> Judgement {
     let takes_all = !matches!(choice, ReplicaChoice::Damaged(_));
     let left = report.chosen(node, choice).filter(|(_, group)| {
         group.replicas.contains_key(node) && (takes_all || group.reserve(node) == Reserve::Majority)
@@ -48,7 +52,7 @@ pub(crate) fn removed(report: &ReplicaReport, node: &NodeName, choice: &ReplicaC
 }
 
 /// Whether the repair of `node` has ended. It ends only once every new replica has been current.
-pub(crate) fn replaced(report: &ReplicaReport, node: &NodeName) -> Answer {
+pub(crate) fn replaced(report: &ReplicaReport, node: &NodeName) -> Judgement {
     let is_current = |state: Option<&ReplicaState>| state == Some(&ReplicaState::Current);
     let own = || report.chosen(node, &ReplicaChoice::All);
     if !report.unfinished.contains(node) {
@@ -72,7 +76,7 @@ pub(crate) fn folder<'a>(
     own_word(model, node, folders, SourceKind::ReplicaFolder, now)
 }
 
-pub(crate) fn aside(folder: &ReplicaFolder, dir: &DataPath, stamp: &Stamp) -> Answer {
+pub(crate) fn aside(folder: &ReplicaFolder, dir: &DataPath, stamp: &Stamp) -> Judgement {
     let aside = dir.aside(stamp);
     if folder.aside.iter().any(|it| it.raw() == aside) {
         yes(format!("the old replicas are in {aside}"))
@@ -93,20 +97,21 @@ fn awaits_statistics(model: &Model, node: &NodeName, now: Moment) -> bool {
 }
 
 /// What gives queues another working replica: a repair where one is damaged.
-pub(crate) fn strengthen(model: &Model, spared: &NodeName, now: Moment) -> String {
+pub(crate) fn strengthen(model: &Model, spared: &NodeName, now: Moment) -> Advice {
     if awaits_statistics(model, spared, now) {
         return "try again in two minutes: the broker still lists the replicas that a former \
                 leader saw beside the current ones"
-            .to_owned();
+            .into();
     }
     let offline = model.offline_replicas(now);
     if let Some(node) = offline.keys().find(|it| **it != spared) {
-        let repair = model.aim.run(format!("replica-repair {node}"));
+        let repair = Runbook::ReplicaRepair.on(node).run(&model.aim);
         return if model.has_damaged_replicas(node, now) {
-            format!("replace the damaged replicas on {node}: {repair}")
+            advice!("replace the damaged replicas on {node}: {}", repair)
         } else {
-            format!(
-                "wait for the replicas on {node} to show as online; if that never comes, {repair}"
+            advice!(
+                "wait for the replicas on {node} to show as online; if that never comes, {}",
+                repair
             )
         };
     }
@@ -128,16 +133,16 @@ pub(crate) fn strengthen(model: &Model, spared: &NodeName, now: Moment) -> Strin
     match free.next() {
         Some(node) => {
             let nodes = [node].into_iter().chain(free.next().filter(|_| needs_two));
-            format!(
-                "give the queues more members: {}",
-                and(nodes.map(|node| model.aim.run(format!("quorum-grow {node}"))))
-            )
+            let grow: Vec<Advice> = nodes
+                .map(|node| Runbook::QuorumGrow.on(&node).run(&model.aim))
+                .collect();
+            advice!("give the queues more members: {}", Advice::list(&grow, and))
         }
         None if model.strength(now) == (2, 2) => {
-            "two replicas need each other: join a third member first".to_owned()
+            "two replicas need each other: join a third member first".into()
         }
         None => {
-            format!(
+            advice!(
                 "wait until every replica is online; if that never comes, {} names the member \
                  to repair",
                 model.aim.quoted(Rmqtop::Check)

@@ -20,11 +20,11 @@ pub(crate) fn check(checks: &mut Checks<'_>, target: Target<'_>, ready: &Ready) 
 }
 
 /// Whether the configured user has one of these tags, as the broker reports them.
-pub(crate) fn rights(Target { model, now, .. }: Target<'_>, tags: &[&str]) -> Answer {
+pub(crate) fn rights(Target { model, now, .. }: Target<'_>, tags: &[&str]) -> Judgement {
     has_tag(model, tags, now)
 }
 
-pub(crate) fn has_tag(model: &Model, tags: &[&str], now: Moment) -> Answer {
+pub(crate) fn has_tag(model: &Model, tags: &[&str], now: Moment) -> Judgement {
     let Some(user) = model.user.current(now, freshness_limit(SourceKind::User)) else {
         let why = model.user.failure();
         let why = why.map_or_else(String::new, |failure| format!(": {failure}"));
@@ -61,7 +61,7 @@ pub(crate) fn has_tag(model: &Model, tags: &[&str], now: Moment) -> Answer {
     ))
 }
 
-fn release(target: Target<'_>, rule: &PolicyRule) -> Answer {
+fn release(target: Target<'_>, rule: &PolicyRule) -> Judgement {
     let capability = target.model.capability(target.now);
     let Some(version) = &capability.version else {
         return unknown("the RabbitMQ version is not known");
@@ -92,7 +92,7 @@ fn release(target: Target<'_>, rule: &PolicyRule) -> Answer {
     ))
 }
 
-fn pattern(ready: &Ready) -> Answer {
+fn pattern(ready: &Ready) -> Judgement {
     let text = ready.rule.pattern.raw();
     match &ready.pattern {
         Pattern::Invalid(fault) => {
@@ -127,7 +127,7 @@ fn pattern(ready: &Ready) -> Answer {
     }
 }
 
-fn conflicts(target: Target<'_>, rule: &PolicyRule) -> Answer {
+fn conflicts(target: Target<'_>, rule: &PolicyRule) -> Judgement {
     let (model, now, vhost) = (target.model, target.now, &rule.vhost);
     if model
         .policies
@@ -158,7 +158,7 @@ fn conflicts(target: Target<'_>, rule: &PolicyRule) -> Answer {
 pub(crate) const BLOCKS: &str =
     "ha-sync-mode automatic: a queue is blocked while a mirror synchronises";
 
-fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Answer {
+fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Judgement {
     let keys = rule.definition.keys();
     if rule.definition.mirroring().is_empty() {
         return moot("it has no mirror settings");

@@ -39,7 +39,7 @@ impl Voter {
 }
 
 /// Whether no member's server of a Raft group, other than a queue or the metadata store, counts the node's vote.
-pub(crate) fn votes_nowhere(report: &StreamReport, voter: &Voter) -> Result<Answer, String> {
+pub(crate) fn votes_nowhere(report: &StreamReport, voter: &Voter) -> Result<Judgement, String> {
     let groups = report
         .groups
         .as_ref()
@@ -69,11 +69,11 @@ pub(crate) fn votes_nowhere(report: &StreamReport, voter: &Voter) -> Result<Answ
             None => gaps.push(format!("{name} has no leader")),
         }
     }
-    Ok(Answer::weighed(&[], &gaps, voter.statement()))
+    Ok(Judgement::weighed(&[], &gaps, voter.statement()))
 }
 
 /// Whether `node` takes part in the coordinator, and has the replicas that it should get.
-pub(crate) fn grown(report: &StreamReport, node: &NodeName, which: Growth) -> Answer {
+pub(crate) fn grown(report: &StreamReport, node: &NodeName, which: Growth) -> Judgement {
     let Some(listed) = &report.listed else {
         return unknown("the stream coordinator has no leader");
     };
@@ -103,7 +103,7 @@ pub(crate) fn grown(report: &StreamReport, node: &NodeName, which: Growth) -> An
 }
 
 /// Whether no stream counts on `node`, unless it has no other replica.
-pub(crate) fn shrunk(report: &StreamReport, node: &NodeName) -> Answer {
+pub(crate) fn shrunk(report: &StreamReport, node: &NodeName) -> Judgement {
     let left = report
         .streams
         .iter()

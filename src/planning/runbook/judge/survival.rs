@@ -23,11 +23,11 @@ pub(crate) fn named<'r>(rows: impl Iterator<Item = &'r QueueRow>) -> Option<Stri
 }
 
 /// Says so if the list is not complete: the command itself covers the other queues.
-fn all_listed(holds: &str, gap: Option<String>) -> Answer {
+fn all_listed(holds: &str, gap: Option<String>) -> Judgement {
     yes(gap.map_or_else(|| holds.to_owned(), |gap| format!("{holds}, but {gap}")))
 }
 
-pub(crate) fn dropped(model: &Model, lost: &[NodeName], now: Moment) -> Result<Answer, String> {
+pub(crate) fn dropped(model: &Model, lost: &[NodeName], now: Moment) -> Result<Judgement, String> {
     let ((page, gap), left) = (model.listed_queues(now)?, survivors(model, lost, now)?);
     let counts_on_lost =
         |row: &&QueueRow| left.leave(row).is_none() && !left.missed_by(row).is_empty();
@@ -40,7 +40,7 @@ pub(crate) fn dropped(model: &Model, lost: &[NodeName], now: Moment) -> Result<A
     })
 }
 
-pub(crate) fn restored(model: &Model, lost: &[NodeName], now: Moment) -> Result<Answer, String> {
+pub(crate) fn restored(model: &Model, lost: &[NodeName], now: Moment) -> Result<Judgement, String> {
     let ((page, gap), left) = (model.listed_queues(now)?, survivors(model, lost, now)?);
     let lacks_majority = |row: &&QueueRow| match left.leave(row) {
         Some(Stranded::Minority) => true,
@@ -57,7 +57,7 @@ pub(crate) fn restored(model: &Model, lost: &[NodeName], now: Moment) -> Result<
 }
 
 /// Streams are left out: the list can show a former leader's view of one for two minutes.
-pub(crate) fn up(model: &Model, lost: &[NodeName], now: Moment) -> Result<Answer, String> {
+pub(crate) fn up(model: &Model, lost: &[NodeName], now: Moment) -> Result<Judgement, String> {
     let ((page, gap), left) = (model.listed_queues(now)?, survivors(model, lost, now)?);
     let unavailable = || {
         let rows = page.rows.iter().filter(|row| is_unavailable(row));

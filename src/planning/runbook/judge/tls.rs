@@ -9,9 +9,9 @@ pub(crate) fn served(
     program: Program,
     ports: &[u16],
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let listeners = model.examined_listeners(host, now)?;
-    Ok(Answer::gravest(ports.iter().map(|port| {
+    Ok(Judgement::gravest(ports.iter().map(|port| {
         let mut own = listeners.iter();
         let listener = own.find(|it| it.program == program && it.port == *port);
         match listener.and_then(|it| Some((it.served.as_ref()?, it.held.as_ref()))) {

@@ -23,7 +23,7 @@ pub(crate) fn releases(model: &Model, now: Moment) -> Vec<(Version, NodeName)> {
     releases
 }
 
-pub(crate) fn one_series(Target { model, now, .. }: Target<'_>) -> Answer {
+pub(crate) fn one_series(Target { model, now, .. }: Target<'_>) -> Judgement {
     let mut all = releases(model, now);
     all.retain(|_| model.sees_members());
     match all.first().zip(all.last()) {
@@ -50,7 +50,7 @@ pub(crate) fn runs_release(
     release: &Shown,
     members: &[NodeName],
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let own = own_word(
         model,
         node,
@@ -70,7 +70,7 @@ pub(crate) fn runs_release(
     ))
 }
 
-pub(crate) fn beside_data(data: &DataReport, path: &str) -> Answer {
+pub(crate) fn beside_data(data: &DataReport, path: &str) -> Judgement {
     if data.aside.iter().any(|it| it.raw() == path) {
         yes(format!("{path} exists"))
     } else {
@@ -86,7 +86,7 @@ pub(crate) fn flags(model: &Model) -> Result<&ResourcePage, String> {
         .ok_or_else(|| "the feature flags could not be listed".to_owned())
 }
 
-pub(crate) fn flag_enabled(model: &Model, flag: &Shown) -> Result<Answer, String> {
+pub(crate) fn flag_enabled(model: &Model, flag: &Shown) -> Result<Judgement, String> {
     let row = flags(model)?
         .rows
         .iter()
@@ -103,7 +103,7 @@ pub(crate) fn migrated(
     (vhost, queues): (&VhostName, &[QueueName]),
     goal: Goal,
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let all = model
         .definitions
         .known(SourceKind::Definitions, now)?

@@ -11,7 +11,7 @@ pub(crate) fn runs(
     vhost: &VhostName,
     node: &NodeName,
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let own = model.inventory.host_of(node).map(|host| {
         Model::report(
             &model.vhosts_down,
@@ -34,7 +34,11 @@ pub(crate) fn runs(
 }
 
 /// `before` is the time at which it began to run before its restart.
-pub(crate) fn link_runs(links: &[&Link], serves: Option<&Shown>, before: Option<&Shown>) -> Answer {
+pub(crate) fn link_runs(
+    links: &[&Link],
+    serves: Option<&Shown>,
+    before: Option<&Shown>,
+) -> Judgement {
     match links.iter().find(|it| it.serves.as_ref() == serves) {
         None => no("the broker does not list it"),
         Some(link) if link.runs() && before.is_some() && link.since.as_ref() == before => {
@@ -59,12 +63,16 @@ pub(crate) fn limit_is(
     owner: &LimitOwner,
     wanted: Option<u64>,
     now: Moment,
-) -> Result<Answer, String> {
+) -> Result<Judgement, String> {
     let limit = model.connection_limit(owner, now)?;
     Ok(so(limit == wanted, limit_words(owner, limit)))
 }
 
-pub(crate) fn defined(model: &Model, objects: &[Defined], now: Moment) -> Result<Answer, String> {
+pub(crate) fn defined(
+    model: &Model,
+    objects: &[Defined],
+    now: Moment,
+) -> Result<Judgement, String> {
     let live = model.definitions.known(SourceKind::Definitions, now)?;
     let missing: Vec<Shown> = objects
         .iter()

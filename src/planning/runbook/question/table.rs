@@ -28,7 +28,7 @@ macro_rules! questions {
         #[expect(unused_variables, reason = "each column of a row uses the fields that it needs")]
         impl Question {
             /// The judge's answer, or the gap in the observations that prevents one.
-            fn judge(&self, $model: &Model, $now: Moment) -> Result<Answer, String> {
+            fn judge(&self, $model: &Model, $now: Moment) -> Result<Judgement, String> {
                 Ok(match self { $(Self::$name $({ $($field),* })? => $judge,)* })
             }
 

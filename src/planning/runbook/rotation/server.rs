@@ -13,7 +13,7 @@ pub(in crate::runbook) fn member(
     on: &HostEntry,
     host: &HostEntry,
     node: &NodeName,
-) -> Result<Member, Refusal> {
+) -> Result<Member, Refused> {
     let model = asked.model;
     let port = amqp_port(asked, node);
     if port.is_none() && model.amqp_ports(node).is_some() {

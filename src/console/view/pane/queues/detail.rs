@@ -161,7 +161,7 @@ fn trouble_first(page: &mut Page<'_>, thing: &Subject, row: &QueueRow) {
         page.link_to(application);
     }
     for step in answer.causes.iter().filter_map(|it| it.step.as_ref()) {
-        page.say(Role::Text, &format!("next: {step}"));
+        page.say(Role::Text, &format!("next: {}", step.words()));
     }
 }
 

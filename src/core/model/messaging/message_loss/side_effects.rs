@@ -23,6 +23,17 @@ use crate::model::node::NodeState;
 use crate::model::releases::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// What avoids a loss, in the order in which it is advised.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Precaution {
+    CountAtSource,
+    CatchUp,
+    RaiseLimit,
+    Synchronise,
+    Acknowledge,
+    Consume,
+}
+
 /// A way to lose messages that a plan names, and for which it is not refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Risk {
@@ -98,7 +109,7 @@ impl Risk {
 pub struct SideEffects {
     pub outcome: Outcome,
     /// What would avoid the losses.
-    pub remedies: BTreeSet<&'static str>,
+    pub remedies: BTreeSet<Precaution>,
     /// The fullest of the queues whose messages a move would save, with how many are ready.
     pub movable: Option<(u64, QueueId)>,
     /// The queues or links under each risk.

@@ -2,6 +2,7 @@
 //! S14 (permissions) and S16 (expired certificates that no file shows).
 
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{
     Cause, Check, Draft, Remedy, Root, Rule, Severity, Step, define_check,
 };
@@ -164,17 +165,20 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Opt
                 set_user(user.raw()),
                 &format!("change_password {}", word(user)),
             );
-            let next = format!("correct the client's login, or set the password with {change}");
+            let next = advice!(
+                "correct the client's login, or set the password with {}",
+                change
+            );
             let cause = "its password is old or wrong, or the user does not exist";
-            login(model, user, cause, &next)
+            login(model, user, cause, next)
         }
         Reason::Loopback(user) => {
-            let next = format!(
+            let next = advice!(
                 "give the client its own user: {}",
                 step(set_user("NAME"), "add_user NAME")
             );
             let cause = "this user may only connect from the broker's own host";
-            login(model, user, cause, &next)
+            login(model, user, cause, next)
         }
         Reason::Vhost(user, vhost) => shut_out(host, user, vhost),
         Reason::Resource(user, vhost) => too_narrow(model, host, (user, vhost), &denial.line, now),
@@ -184,11 +188,13 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Opt
                 Remedy::answering(Runbook::VhostCreate, [("name", vhost.0.raw())]),
                 &format!("add_vhost {}", word(&vhost.0)),
             );
-            let next = format!(
+            let next = advice!(
                 "correct the client's address; if it was deleted, restore it from an export with \
-                 definitions-restore, or {add}"
+                 {}, or {}",
+                Runbook::DefinitionsRestore.named(),
+                add
             );
-            critical(Rule::S14, title, &next)
+            critical(Rule::S14, title, next)
         }
         Reason::Connections(owner, limit) => {
             holder::of_limit(connections(model, owner, *limit), model, owner, *limit, now)
@@ -223,7 +229,7 @@ fn grant(host: &HostEntry, user: &Shown, vhost: &VhostName) -> String {
     )
 }
 
-fn critical(rule: Rule, title: String, next: &str) -> Draft {
+fn critical(rule: Rule, title: String, next: impl Into<Step>) -> Draft {
     Draft::new(rule, Severity::Critical, Subject::Clients, title).step(next)
 }
 
@@ -252,11 +258,11 @@ fn channels(model: &Model, host: &HostEntry, user: Option<&Shown>, limit: u64) -
         "restart the client that leaks channels ({}), or raise the limit: {raise}",
         model.aim.quoted(Rmqtop::Connections)
     );
-    critical(Rule::S11, title, &next)
+    critical(Rule::S11, title, next)
 }
 
 /// S10. Somebody who guesses passwords harms no client, and must not raise the highest alert.
-fn login(model: &Model, user: &Shown, cause: &str, next: &str) -> Draft {
+fn login(model: &Model, user: &Shown, cause: &str, next: impl Into<Step>) -> Draft {
     let title = format!("the brokers keep refusing the login of {user}");
     let cause = Cause::suspected(
         cause,
@@ -280,19 +286,22 @@ fn widening(host: &HostEntry, user: &Shown, vhost: &VhostName, line: &Shown) -> 
 
 /// S11 for a user or a virtual host.
 fn connections(model: &Model, owner: &LimitOwner, limit: u64) -> Draft {
-    let whose = match owner {
-        LimitOwner::Vhost(vhost) => format!("--vhost={}", quoted(vhost.0.as_str())),
-        LimitOwner::User(user) => format!("--user={}", quoted(user.as_str())),
+    let (key, name) = match owner {
+        LimitOwner::Vhost(vhost) => ("vhost", &vhost.0),
+        LimitOwner::User(user) => ("user", user),
+    };
+    let set_to = |limit: &str| {
+        Runbook::ConnectionLimit
+            .command()
+            .word(limit)
+            .assignment(key, name)
     };
     let most = count(limit, "connection");
     let title = format!("new clients are refused: {owner} has reached its limit of {most}");
     if limit == 0 {
-        let next = Step::Manual(format!(
+        let next = Step::Manual(advice!(
             "unless a run (`rmqtop runs`) or an operator is blocking them on purpose, {}",
-            on_cluster(
-                model,
-                Remedy::from(Runbook::ConnectionLimit).with(format!("none {whose}"))
-            )
+            on_cluster(model, set_to("none"))
         ));
         return Draft::new(Rule::S11, Severity::Warning, Subject::Clients, title).causes([next]);
     }
@@ -301,10 +310,7 @@ fn connections(model: &Model, owner: &LimitOwner, limit: u64) -> Draft {
             "the limit is too low, or a client leaks connections: {} lists them",
             model.aim.quoted(Rmqtop::Connections)
         )])
-        .answered_with(
-            Runbook::ConnectionLimit,
-            format!("{} {whose}", limit.saturating_mul(2)),
-        )
+        .answered_by(set_to(&limit.saturating_mul(2).to_string()))
 }
 
 /// S16.
@@ -314,7 +320,7 @@ fn handshakes(model: &Model, host: &HostEntry, reason: &Reason) -> Draft {
             Step::from("renew the certificate of the client that cannot connect, and restart it");
         ("a client's certificate has expired", next)
     } else {
-        let next = Step::Manual(format!(
+        let next = Step::Manual(advice!(
             "renew the intermediate certificates in `ssl_options.certfile` and `cacertfile` on \
              {}, and compare the clients' clocks; then {}",
             host.name,
@@ -380,7 +386,7 @@ fn of_full_node(model: &Model, host: &HostEntry, node: &NodeName, now: Moment) -
     )
     .evidence(line.map(|line| format!("its log: {line}")))
     .evidence(holder.as_ref().map(ToString::to_string));
-    let next = Step::Manual(format!(
+    let next = Step::Manual(advice!(
         "restart the client that leaks connections, or set `connection_max = {}` in \
          rabbitmq.conf on {}, then {}",
         limit.saturating_mul(2).max(1000),

@@ -2,9 +2,9 @@
 //! so the evidence comes from its host.
 
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Check, Draft, Rule, Severity, define_check};
 use crate::findings::holder;
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::inventory::HostEntry;
@@ -15,6 +15,7 @@ use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::words::some;
+use crate::runbook::advice::Advice;
 
 pub(in crate::findings) const CHECK: Check = define_check! {
     look: check,
@@ -126,26 +127,24 @@ fn repaired(
     finding: Draft,
 ) -> Draft {
     let raise = raising(model, host, node, short.limit);
-    let otherwise = format!("if the clients need them all: {raise}");
+    let otherwise = format!("if the clients need them all: {}", raise.words());
     if let Some((user, _)) = holder(model, node, now).filter(|(_, held)| short.is_due_to(*held)) {
-        let arguments = format!("--user={}", quoted(user.as_str()));
         return finding
             .causes(
                 holder::on_node(model, node, now)
                     .and_then(|holder| holder.capping(model, short.limit)),
             )
             .causes([otherwise])
-            .answered_with(Runbook::ConnectionClose, arguments);
+            .answered_by(Runbook::ConnectionClose.command().assignment("user", user));
     }
     let servers = super::servers(model, node, now);
     let sessions = servers.iter().filter_map(|it| it.server.sessions).sum();
     let is_out = !servers.iter().any(|it| it.server.takes_clients());
     if short.is_due_to(sessions) && is_out && super::can_set_servers(model) {
-        let arguments = format!("{} drain --shut-after=1s", super::names(&servers));
         let closing = format!("{sessions} connections come through HAProxy, which can close them");
         return finding
             .causes([closing, otherwise])
-            .answered_with(Runbook::LbServer, arguments);
+            .answered_by(super::set_servers(&servers, "drain").assignment("shut-after", "1s"));
     }
     let peer = model
         .admission(&host.name, now)
@@ -166,13 +165,13 @@ fn holder<'m>(model: &'m Model, node: &NodeName, now: Moment) -> Option<(&'m Sho
     holder::on_node(model, node, now).map(|holder| (holder.user, holder.connections.len() as u64))
 }
 
-fn raising(model: &Model, host: &HostEntry, node: &NodeName, limit: u64) -> String {
+fn raising(model: &Model, host: &HostEntry, node: &NodeName, limit: u64) -> Advice {
     let (on, limit) = (&host.name, limit.saturating_mul(2).max(USUAL_LIMIT));
     match &host.services.containers.broker {
         Some(name) => {
-            format!("recreate the container {name} on {on} with `--ulimit nofile={limit}`")
+            advice!("recreate the container {name} on {on} with `--ulimit nofile={limit}`")
         }
-        None => format!(
+        None => advice!(
             "set `LimitNOFILE={limit}` under `[Service]` with `systemctl edit {}` on {on}, then {}",
             host.services.broker,
             crate::findings::next::on_member(model, Runbook::RestartNode, node)

@@ -1,5 +1,6 @@
 //! Owns S17: a host answers, but not whether its member turns clients away.
 
+use crate::advice;
 use crate::findings::draft::{Check, Draft, Rule, Severity, Step, define_check};
 use crate::model::aim::Rmqtop;
 use crate::model::moment::Moment;
@@ -28,7 +29,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
         let is_settled = back.is_none_or(|it| it > freshness_limit(SourceKind::Admission));
         (is_settled && view.state == NodeState::Running).then(|| {
             let title = format!("it is not known whether {node} turns clients away");
-            let next = Step::Manual(format!(
+            let next = Step::Manual(advice!(
                 "look at the load of {}, then {}",
                 host.name,
                 model.aim.quoted(Rmqtop::Check)

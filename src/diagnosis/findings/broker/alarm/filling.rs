@@ -1,12 +1,14 @@
 //! What fills a member that has an alarm, and how to free it while publishers are blocked. Used by D10.
 //! Something is the cause only if it is large, and the alarm would end without it.
 
+use crate::action::Runbook;
+use crate::advice;
 use crate::findings::broker::hogs;
 use crate::findings::draft::{Cause, Draft};
 use crate::findings::flow::drain::{needs_permission, on_queue};
 use crate::invocation::quoted;
 use crate::model::Model;
-use crate::model::aim::{Advice, Rmqtop};
+use crate::model::aim::{Aim, Rmqtop};
 use crate::model::alarm::{Alarm, Resource};
 use crate::model::broker::QueueType;
 use crate::model::collections::Ordered;
@@ -18,6 +20,7 @@ use crate::model::node_release::DataSpace;
 use crate::model::observation::SourceKind;
 use crate::model::usage::UsageRow;
 use crate::model::words::{and, count, some};
+use crate::runbook::advice::Advice;
 use std::cmp::Reverse;
 
 /// How many queues, files or parts of the memory are named.
@@ -26,10 +29,12 @@ const NAMED: usize = 3;
 /// The parts of a member's memory that hold messages, by the beginnings of their names.
 const OF_QUEUES: [&str; 5] = ["queue_", "quorum_", "stream_", "msg_index", "binary"];
 
+type Freeing = fn(&Aim) -> Advice;
+
 /// Other parts that grow: the beginnings of their names, what they are, and what frees them.
-const OTHER_PARTS: [(&[&str], &str, Advice); 6] = [
+const OTHER_PARTS: [(&[&str], &str, Freeing); 6] = [
     (&["connection_"], "connections and channels", |aim| {
-        format!(
+        advice!(
             "stop the application that opens them; {} shows who has the most",
             aim.quoted(Rmqtop::Connections)
         )
@@ -38,31 +43,32 @@ const OTHER_PARTS: [(&[&str], &str, Advice); 6] = [
         &["queue_", "quorum_queue_"],
         "the processes of its many queues",
         |aim| {
-            format!(
+            advice!(
                 "delete the queues that nobody uses, with {}",
-                aim.quoted(Rmqtop::plan("queue-delete --pattern RE"))
+                Runbook::QueueDelete
+                    .command()
+                    .left_open("--pattern RE")
+                    .plan(aim)
             )
         },
     ),
     (
         &["mgmt_db", "metrics"],
         "the statistics of the management plugin",
-        |_| "`rabbitmqctl reset_stats_db` on that member".to_owned(),
+        |_| "`rabbitmqctl reset_stats_db` on that member".into(),
     ),
     (
         &["quorum_ets"],
         "the recent log entries of quorum queues",
-        |_| {
-            "give it a higher watermark, or a lower `raft.wal_max_size_bytes` and a restart"
-                .to_owned()
-        },
+        |_| "give it a higher watermark, or a lower `raft.wal_max_size_bytes` and a restart".into(),
     ),
     (
         &["binary"],
         "message bodies that no queue accounts for",
         |aim| {
-            format!(
-                "{} shows whether a client holds them; if none does, `rabbitmqctl force_gc` on that member",
+            advice!(
+                "{} shows whether a client holds them; if none does, `rabbitmqctl force_gc` on \
+                 that member",
                 aim.quoted(Rmqtop::List("usage --sort memory"))
             )
         },
@@ -77,7 +83,7 @@ const OTHER_PARTS: [(&[&str], &str, Advice); 6] = [
         ],
         "plugins and other processes or tables",
         |_| {
-            "`rabbitmq-diagnostics observer` on that member shows the largest; restarting the node frees them".to_owned()
+            "`rabbitmq-diagnostics observer` on that member shows the largest; restarting the node frees them".into()
         },
     ),
 ];
@@ -124,35 +130,37 @@ impl<'a> Sizes<'a> {
         }))
     }
 
-    fn remedy(&self, model: &Model) -> Option<String> {
+    fn remedy(&self, model: &Model) -> Option<Advice> {
         let (queue, _) = self.0.first()?;
-        let (name, on, figures) = (&queue.name, on_queue(queue), queue.figures);
+        let (name, figures) = (&queue.name, queue.figures);
         if queue.queue_type == Some(QueueType::Stream) {
-            return Some(retention(model, queue));
+            return Some(retention(model, queue).into());
         }
         if figures.unacknowledged > figures.ready {
-            return Some(format!(
+            return Some(advice!(
                 "restart the consumers of {name}: they hold its messages without acknowledging them"
             ));
         }
-        Some(format!(
+        Some(advice!(
             "empty {name}: let consumers take its messages, save them with {}, or drop them \
              with {}{}",
-            model.aim.run(format!(
-                "queue-export {on} --remove --output messages.jsonl"
-            )),
-            model.aim.run(format!("queue-purge {on}")),
+            on_queue(Runbook::QueueExport, queue)
+                .flag("remove")
+                .option("output", "messages.jsonl")
+                .run(&model.aim),
+            on_queue(Runbook::QueuePurge, queue).run(&model.aim),
             needs_permission(model)
         ))
     }
 }
 
-fn retention(model: &Model, stream: &QueueFlow) -> String {
-    format!(
-        "give the stream {} a policy with `max-length-bytes` or `max-age` (policy-set), or \
-         remove it with {}{}",
+fn retention(model: &Model, stream: &QueueFlow) -> Advice {
+    advice!(
+        "give the stream {} a policy with `max-length-bytes` or `max-age` ({}), or remove it \
+         with {}{}",
         stream.name,
-        model.aim.run(format!("queue-delete {}", on_queue(stream))),
+        Runbook::PolicySet.named(),
+        on_queue(Runbook::QueueDelete, stream).run(&model.aim),
         needs_permission(model)
     )
 }
@@ -226,7 +234,7 @@ fn memory(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
             step(&model.aim),
         )
     });
-    let (other, what, step) = others.max()?;
+    let (other, what, step) = others.max_by_key(|(size, what, _)| (*size, *what))?;
     let ends_alarm = |size: u64| in_use.saturating_sub(size) < limit;
     // An idle member already spends a third on code, and a quarter on other processes.
     let is_other = other > in_queues && other > in_use / 5 * 2;

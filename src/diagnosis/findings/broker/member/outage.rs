@@ -2,6 +2,7 @@
 //! waiting for silent hosts and giving them up. Only the operator can make that choice.
 
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::draft::{Cause, Draft, Remedy, Rule, Severity, Step};
 use crate::findings::next::{on_cluster, on_member};
 use crate::model::Model;
@@ -101,32 +102,33 @@ pub(super) fn advise(
     let next = if can_start && !stopped.is_empty() {
         None
     } else if silent.is_empty() {
-        Some(Step::Wait(format!(
+        Some(Step::Wait(advice!(
             "wait for {} to start; if that never comes, {}",
             names(away),
             match on_cluster(model, Runbook::StartCluster) {
-                Step::Run(..) => format!(
+                Step::Run(..) => advice!(
                     "{} reports what each waits for",
-                    model.aim.run("start-cluster")
+                    Runbook::StartCluster.command().run(&model.aim)
                 ),
                 Step::Manual(_) | Step::Wait(_) =>
-                    "the end of each log says what it waits for".to_owned(),
+                    "the end of each log says what it waits for".into(),
             }
         )))
     } else if silent.len() == all {
         Some(Step::Wait(
             "wait for the hosts, or restore the network path to them; \
              nothing can be done from here"
-                .to_owned(),
+                .into(),
         ))
     } else {
-        Some(Step::Wait(format!(
-            "wait for the host of {}, and then start-cluster loses nothing; if that never comes, make sure \
+        Some(Step::Wait(advice!(
+            "wait for the host of {}, and then {} loses nothing; if that never comes, make sure \
              that the lost hosts stay off, and then {}",
             names(&silent),
+            Runbook::StartCluster.named(),
             on_cluster(
                 model,
-                Remedy::from(Runbook::RecoverLostNode).with("--fenced")
+                Runbook::RecoverLostNode.command().left_open("--fenced")
             )
         )))
     };
@@ -150,7 +152,7 @@ pub(super) fn given_up(model: &Model, node: &NodeView<'_>) -> Draft {
     let title = format!("{name} is not a member of the cluster, and its host does not answer");
     Draft::new(Rule::N1, Severity::Warning, node.subject(), title)
         .evidence(node.evidence.iter().cloned())
-        .step(format!(
+        .step(advice!(
             "if its host returns, {}; if not, remove it from your configuration",
             on_member(model, Runbook::Rejoin, name)
         ))
@@ -167,10 +169,11 @@ pub(super) fn beside_last_member(model: &Model, nodes: &[NodeView<'_>], found: &
         };
         own.runbook = None;
         own.drop_steps();
-        let step = Step::Manual(format!(
-            "the running node does not list it. If the cluster has continued without it, {}; if this \
-             node has the cluster's data, start-cluster",
-            on_member(model, Runbook::Rejoin, &node.name)
+        let step = Step::Manual(advice!(
+            "the running node does not list it. If the cluster has continued without it, {}; if \
+             this node has the cluster's data, {}",
+            on_member(model, Runbook::Rejoin, &node.name),
+            Runbook::StartCluster.command()
         ));
         own.causes.push(step.into());
     }

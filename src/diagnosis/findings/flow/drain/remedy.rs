@@ -1,9 +1,10 @@
 //! The cause of each obstacle in words, and the step that removes it. Used by `drain`.
 
 use crate::action::Runbook;
+use crate::advice;
+use crate::findings::client_remedy;
 use crate::findings::draft::{Cause, Why};
 use crate::findings::next;
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::client_errors::Reason;
@@ -13,6 +14,7 @@ use crate::model::format::{age, rate};
 use crate::model::moment::Moment;
 use crate::model::queue::drain::{Obstacle, Pace, Repeats, Undrained};
 use crate::model::words::{and, count};
+use crate::runbook::advice::{Advice, Suggestion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -30,7 +32,10 @@ pub(super) fn causes(model: &Model, found: &Undrained<'_>, now: Moment) -> Vec<C
     });
     let who = consumers(model, queue);
     match &found.obstacle {
-        Obstacle::TurnedAway(error) => vec![Cause::from(error.describe()).then(error.remedy(&model.aim))],
+        Obstacle::TurnedAway(error) => {
+            let remedy = client_remedy::advice(error, &model.aim);
+            vec![Cause::from(error.describe()).then(remedy)]
+        }
         Obstacle::NoConsumer => vec![absent(model, found, gap.as_deref())],
         Obstacle::Holding | Obstacle::Hoarding if queue.clients().iter().any(|it| it.is_blocked) => vec![
             Cause::from(format!("{who} publishes on the same connection, so the alarm blocks its acknowledgements too"))
@@ -66,13 +71,12 @@ fn consumers(model: &Model, queue: &QueueFlow) -> String {
     format!("the consumer {}", and(names))
 }
 
-/// The arguments that name this queue.
-pub(in crate::findings) fn on_queue(queue: &QueueFlow) -> String {
-    let name = quoted(queue.name.0.raw());
-    match queue.vhost.0.raw() {
-        "/" => name,
-        vhost => format!("{name} --vhost {}", quoted(vhost)),
-    }
+/// The command of a runbook for this queue.
+pub(in crate::findings) fn on_queue(runbook: Runbook, queue: &QueueFlow) -> Suggestion {
+    runbook
+        .command()
+        .word(queue.name.0.raw())
+        .in_vhost(queue.vhost.0.raw())
 }
 
 fn is_administrator(model: &Model) -> bool {
@@ -107,9 +111,9 @@ fn absent(model: &Model, found: &Undrained<'_>, gap: Option<&str>) -> Cause {
     if queue.was_consumed {
         return Cause::from("no application consumes from it").then(start);
     }
-    let delete = format!(
+    let delete = advice!(
         "{}{}",
-        model.aim.run(format!("queue-delete {}", on_queue(queue))),
+        on_queue(Runbook::QueueDelete, queue).run(&model.aim),
         needs_permission(model)
     );
     let words = "it has no consumer, and the broker has counted no delivery from it";
@@ -121,18 +125,19 @@ fn absent(model: &Model, found: &Undrained<'_>, gap: Option<&str>) -> Cause {
     } else {
         Cause::from(words)
     };
-    cause.then(format!("{start}; if nobody needs its messages, {delete}"))
+    cause.then(advice!("{start}; if nobody needs its messages, {}", delete))
 }
 
 /// The command that closes the consumers' connections, if this user may.
-fn closing(model: &Model, queue: &QueueFlow) -> Option<String> {
+fn closing(model: &Model, queue: &QueueFlow) -> Option<Advice> {
     let clients = queue.clients().iter();
-    let names: Vec<String> = clients.map(|it| quoted(it.connection.raw())).collect();
+    let names: Vec<&str> = clients.map(|client| client.connection.raw()).collect();
     let may_close = is_administrator(model) && next::may_run(model, Runbook::ConnectionClose, None);
     (!names.is_empty() && may_close).then(|| {
-        model
-            .aim
-            .run(format!("connection-close {}", names.join(" ")))
+        Runbook::ConnectionClose
+            .command()
+            .words(names)
+            .run(&model.aim)
     })
 }
 
@@ -146,10 +151,10 @@ fn holding(model: &Model, queue: &QueueFlow) -> Cause {
         ),
     };
     let close = closing(model, queue)
-        .map(|close| format!("; if it reconnects by itself, {close} does the same"));
-    Cause::suspected(words, "one message may take this long").then(format!(
-        "restart that application, which requeues what it holds{}; if it then sticks again, make it reject, without \
-         requeueing, each message that it cannot process",
+        .map(|close| advice!("; if it reconnects by itself, {} does the same", close));
+    Cause::suspected(words, "one message may take this long").then(advice!(
+        "restart that application, which requeues what it holds{}; if it then sticks again, make \
+         it reject, without requeueing, each message that it cannot process",
         close.unwrap_or_default()
     ))
 }
@@ -162,14 +167,14 @@ fn looping(
     now: Moment,
 ) -> Vec<Cause> {
     let who = consumers(model, queue);
-    let aside = format!(
+    let aside = advice!(
         "stop that application, set the message aside with {}{}, and start it again; if more \
          fail, make it reject them without requeueing",
-        model.aim.run(format!(
-            "queue-move {} --limit 1 --to {} --create",
-            on_queue(queue),
-            quoted(&format!("{}.poison", queue.name.0.raw()))
-        )),
+        on_queue(Runbook::QueueMove, queue)
+            .option("limit", 1)
+            .option("to", format!("{}.poison", queue.name.0.raw()))
+            .flag("create")
+            .run(&model.aim),
         needs_permission(model)
     );
     let every = age(Duration::from_secs(repeats.gap));
@@ -177,9 +182,11 @@ fn looping(
         let seen = format!(
             "{who} loses its connection about every {every}, before it has finished a message"
         );
-        return vec![Cause::from(seen).then(format!(
-            "give it a heartbeat below the idle timeout of every proxy on its way, or raise that (`timeout \
-             client` and `timeout server` in HAProxy); if its process dies on this message, {aside}"
+        return vec![Cause::from(seen).then(advice!(
+            "give it a heartbeat below the idle timeout of every proxy on its way, or raise that \
+             (`timeout client` and `timeout server` in HAProxy); if its process dies on this \
+             message, {}",
+            aside
         ))];
     }
     if let Some(cause) = timed_out(queue, &who, repeats) {
@@ -190,15 +197,17 @@ fn looping(
             "a message comes back about every {every}: {who} fails on it, or is cut off by \
              missed heartbeats, a consumer timeout or a proxy's idle timeout"
         );
-        let step = format!("{gap}; if it has none, {aside}");
+        let step = advice!("{gap}; if it has none, {}", aside);
         return vec![Cause::from(Why::NotKnown(Some(seen))).then(step)];
     }
     let cause = Cause::from(format!(
         "a redelivery loop: {who} fails on a message, and requeues it or loses its channel"
     ));
     let aside = if repeats.gap >= LONG_JOB {
-        format!(
-            "{aside}; if it is cut off during long jobs, keep its heartbeat below the idle timeout of every proxy"
+        advice!(
+            "{}; if it is cut off during long jobs, keep its heartbeat below the idle timeout of \
+             every proxy",
+            aside
         )
     } else {
         aside
@@ -211,11 +220,13 @@ fn looping(
     let user = user.filter(|user| model.user.last().is_some_and(|own| own.name != **user));
     let keep_out = user.zip(closing(model, queue)).map(|(user, close)| {
         let limit = |most| {
-            model.aim.run(format!("connection-limit {most} --user {}", quoted(user.raw())))
+            let command = Runbook::ConnectionLimit.command().word(most);
+            command.option("user", user.raw()).run(&model.aim).words().to_owned()
         };
         Cause::from(format!(
-            "to stop it from here, with every other client of its user: {}, then {close}; {} lets them in again",
+            "to stop it from here, with every other client of its user: {}, then {}; {} lets them in again",
             limit("0"),
+            close.words(),
             limit("none")
         ))
     });

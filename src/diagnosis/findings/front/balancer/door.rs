@@ -2,6 +2,7 @@
 //! one of the three kinds of `maxconn` is reached.
 
 use super::{cause, is_reserve};
+use crate::advice;
 use crate::findings::draft::{Draft, Root, Rule, Severity};
 use crate::findings::next;
 use crate::model::Model;
@@ -40,7 +41,11 @@ pub(super) fn shut(
             found.push(
                 Draft::new(Rule::H3, gravity, subject, title)
                     .causes(["its section of haproxy.cfg, or `defaults`, says `mode http`"])
-                    .step(format!("put `mode tcp` into {name}, and into its frontend if it has one, on {on}; then {reload}")),
+                    .step(advice!(
+                        "put `mode tcp` into {name}, and into its frontend if it has one, on \
+                         {on}; then {}",
+                        reload
+                    )),
             );
         } else if let Some((title, cause)) = full(host, report, backend) {
             found.retain(|finding| finding.subject != subject);

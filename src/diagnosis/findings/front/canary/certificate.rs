@@ -3,6 +3,7 @@
 
 use super::{is_spared, ways};
 use crate::action::Runbook;
+use crate::advice;
 use crate::findings::broker::admission;
 use crate::findings::draft::{Draft, Rule, Severity};
 use crate::findings::next::on_cluster;
@@ -93,7 +94,7 @@ fn renewing(model: &Model, finding: Draft, at: &[OnHost<'_>], now: Moment) -> Dr
         format!("put a renewed certificate in {}, with its key", and(files))
     };
     let reload = on_cluster(model, Runbook::CertificateReload);
-    finding.step(format!("{renew}; then {reload}"))
+    finding.step(advice!("{renew}; then {}", reload))
 }
 
 /// Where a certificate is not valid, and whether clients depend on any of these places.

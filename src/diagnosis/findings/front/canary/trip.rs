@@ -1,6 +1,7 @@
 //! Owns S9: clients can connect, but the canary's message does not come back.
 
 use super::ways;
+use crate::action::Runbook;
 use crate::findings::draft::{Cause, Draft, Root, Rule, Severity};
 use crate::findings::is_blind;
 use crate::model::Model;
@@ -81,11 +82,15 @@ pub(super) fn denied(model: &Model, now: Moment) -> Option<Draft> {
     };
     let title = "the canary's user may not send its message";
     let [configure, write, read] = CANARY_PERMISSIONS;
-    let grant = format!(
-        "permission-set USER --vhost VHOST --add --configure '{configure}' --write '{write}' \
-         --read '{read}'"
-    );
-    let cause = Cause::from("it lacks a permission").then(model.aim.run(grant));
+    let grant = Runbook::PermissionSet
+        .command()
+        .placeholder("USER")
+        .left_open("--vhost VHOST")
+        .flag("add")
+        .option("configure", configure)
+        .option("write", write)
+        .option("read", read);
+    let cause = Cause::from("it lacks a permission").then(grant.run(&model.aim));
     let finding = Draft::new(Rule::S6, Severity::Warning, model.subject(), title);
     Some(finding.evidence([refusal]).causes([cause]))
 }

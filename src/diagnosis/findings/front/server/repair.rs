@@ -3,6 +3,7 @@
 
 use super::cause::{code, is_refused};
 use super::{NodeView, Sight};
+use crate::advice;
 use crate::findings::draft::Step;
 use crate::findings::next::order;
 use crate::model::Model;
@@ -48,7 +49,7 @@ pub(super) fn step(model: &Model, node: &NodeView<'_>, down: &[Sight<'_>]) -> Op
     } else {
         ""
     };
-    let edit = |what: String| Some(Step::Manual(format!("{what}; then {reload}{others}")));
+    let edit = |what: String| Some(Step::Manual(advice!("{what}; then {}{others}", reload)));
     let name = &node.name;
     if first.server.status == ServerStatus::DownByAgent {
         let step = format!("see why the agent of its `agent-check` in {file} reports it as down");
@@ -67,7 +68,7 @@ pub(super) fn step(model: &Model, node: &NodeView<'_>, down: &[Sight<'_>]) -> Op
             "in {file}, let `option httpchk` or `http-check send` GET a path that this release has, \
              such as /api/health/checks/virtual-hosts"
         )),
-        (Some(HttpAnswer::Unhealthy), ..) => Some(Step::Manual(format!(
+        (Some(HttpAnswer::Unhealthy), ..) => Some(Step::Manual(advice!(
             "ask {name} for the path of that check in {file} with `curl`: the answer names what to \
              repair"
         ))),

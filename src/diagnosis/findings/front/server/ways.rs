@@ -2,6 +2,7 @@
 //! is put back into use.
 
 use super::{NodeView, Seen, Sight, Usage, aside, cause, collect};
+use crate::advice;
 use crate::findings::draft::{Evidence, Remedy, Root, Rule, Step};
 use crate::model::Model;
 use crate::model::balancer::{Backend, ServerRow, ServerStatus};
@@ -80,8 +81,9 @@ pub(super) fn way_back(sight: Sight<'_>) -> Option<Evidence> {
         backend,
         server,
     } = sight;
-    Some(Evidence::Undo(Step::Manual(format!(
+    Some(Evidence::Undo(Step::Manual(advice!(
         "`set server {}/{} {what}` on the runtime socket of {on}",
-        backend.name, server.name
+        backend.name,
+        server.name
     ))))
 }

@@ -1,7 +1,6 @@
 //! `permission-set` and `permission-clear`. Their plans name the queues and exchanges that a user gains and loses.
 
 use super::{ADMINISTERING, USER, accounts, clients_of, is_own, require_account, users_lookup};
-use crate::action::Runbook;
 use crate::model::fate::route_change::Alteration;
 use crate::model::fate::route_trace::{DEFAULT_EXCHANGE, exchange_label};
 use crate::model::policy::pattern::Pattern;
@@ -115,7 +114,7 @@ fn as_json(patterns: &Patterns) -> Value {
 fn present<'a>(
     target: Target<'a>,
     given: &PermissionArgs,
-) -> Result<(Checks<'a>, Option<Patterns>), Refusal> {
+) -> Result<(Checks<'a>, Option<Patterns>), Refused> {
     let mut checks = changing(target, [given.user.as_str(), given.vhost.0.raw()])?;
     let all = accounts(target, &mut checks)?;
     require_account(target.model, &all, given.user.as_str(), &mut checks)?;
@@ -347,7 +346,7 @@ fn finish(
     first: String,
     (before, after): (Option<Patterns>, Option<Patterns>),
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let given: PermissionArgs = target.action.read()?;
     let (user, vhost) = (given.user.as_str(), given.vhost.clone());
     let (mut effects, loses) = differences(
@@ -391,7 +390,7 @@ fn finish(
         .undone_with(undo))
 }
 
-pub(in crate::runbook) fn set(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn set(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let given: PermissionArgs = target.action.read()?;
     let (checks, before) = present(target, &given)?;
     let mut after = before
@@ -421,7 +420,7 @@ pub(in crate::runbook) fn set(target: Target<'_>, consent: Consent) -> Result<Dr
     finish(target, checks, first, (before, Some(after)), consent)
 }
 
-pub(in crate::runbook) fn clear(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn clear(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let given: PermissionArgs = target.action.read()?;
     let ((mut checks, before), user) = (present(target, &given)?, Shown::new(given.user.as_str()));
     if before.is_some() && is_own(target.model, user.raw()) {

@@ -1,7 +1,6 @@
 //! `user-set` and `user-delete`.
 
 use super::{ADMINISTERING, Account, USER, accounts, clients_of, is_own, require_account};
-use crate::action::Runbook;
 use crate::model::withheld::Withheld;
 use crate::model::words::nearest;
 use crate::runbook::catalog::queue::policy::changing;
@@ -118,7 +117,7 @@ fn keep_access(
     checks: &mut Checks<'_>,
     all: &[Account],
     (user, loses_tag, loses_login): (&str, bool, bool),
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let shown = Shown::new(user);
     if loses_tag
         && all
@@ -191,7 +190,7 @@ fn set_step(
     step
 }
 
-pub(in crate::runbook) fn set(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn set(target: Target<'_>) -> Result<Draft, Refused> {
     let given: UserArgs = target.action.read()?;
     let (user, shown) = (given.user.as_str(), Shown::new(given.user.as_str()));
     let mut checks = changing(target, [user])?;
@@ -240,7 +239,7 @@ pub(in crate::runbook) fn set(target: Target<'_>) -> Result<Draft, Refusal> {
     Ok(checks.plan(target, effects, steps)?.undone_with(undo))
 }
 
-pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refused> {
     let given: UserArgs = target.action.read()?;
     let (user, shown) = (given.user.as_str(), Shown::new(given.user.as_str()));
     let mut checks = changing(target, [user])?;

@@ -1,7 +1,6 @@
 //! `vhost-create` and `vhost-delete`.
 
 use super::{ADMINISTERING, clients_of};
-use crate::action::Runbook;
 use crate::model::fate::route_change::Alteration;
 use crate::model::list::Tally;
 use crate::model::policy::given_name;
@@ -86,7 +85,7 @@ fn protection(vhost: &str) -> Subject {
     lookup(&page(vhost), &["protected_from_deletion"])
 }
 
-pub(in crate::runbook) fn create(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn create(target: Target<'_>) -> Result<Draft, Refused> {
     let VhostArgs { name: shown } = target.action.read()?;
     let name = shown.0.raw();
     let mut checks = changing(target, [name])?;
@@ -122,7 +121,7 @@ pub(in crate::runbook) fn create(target: Target<'_>) -> Result<Draft, Refusal> {
         .undone_with(undo))
 }
 
-pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refused> {
     let VhostArgs { name: vhost } = target.action.read()?;
     let model = target.model;
     let mut checks = changing(target, [vhost.0.raw()])?;
@@ -137,7 +136,14 @@ pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
         );
     }
     let Some(report) = model.vhost_report(&vhost) else {
-        return checks.refuse(model.vhost_gap(&vhost), "its messages must be counted first: give yourself permissions in it, or start it with vhost-start");
+        return checks.refuse(
+            model.vhost_gap(&vhost),
+            advice!(
+                "its messages must be counted first: give yourself permissions in it, or start \
+                 it with {}",
+                Runbook::VhostStart.named()
+            ),
+        );
     };
     let mut queues: Vec<(&QueueName, Option<u64>)> = report
         .queues

@@ -48,7 +48,7 @@ pub(in crate::runbook) static BOOTSTRAP: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Broker, Program::Haproxy, Program::Keepalived],
         why: contained::FILES,
-        instead: "configure the containers where they are defined; then join adds each node",
+        instead: || "configure the containers where they are defined; then join adds each node".into(),
     }),
     // A host that was just set up may still be starting its broker.
     patience: Duration::from_secs(40),
@@ -74,7 +74,7 @@ pub(in crate::runbook) static BOOTSTRAP: Entry = RunbookSpec {
 /// The deadline for steps that take only seconds.
 const SHORT: Duration = Duration::from_secs(60);
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Draft, Refused> {
     let mut checks = Checks::new(asked.action);
     let lacks = packages::lacks(asked, manner)?;
     let brokers = broker::all(asked, &lacks)?;
@@ -137,7 +137,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Resul
 fn first<'b, 'a>(
     brokers: &'b [Broker<'a>],
     checks: &mut Checks<'_>,
-) -> Result<&'b Broker<'a>, Refusal> {
+) -> Result<&'b Broker<'a>, Refused> {
     let worth = |it: &&Broker<'_>| (it.status.members().count(), it.is_used());
     let first = brokers.iter().rev().max_by_key(worth);
     let Some(first) = first else {
@@ -151,7 +151,10 @@ fn first<'b, 'a>(
             "{} lists {} as a member, but that node is new or has lost its data",
             first.node, lost.node
         );
-        let instead = format!("let the cluster forget it first: forget {}", lost.node);
+        let instead = advice!(
+            "let the cluster forget it first: {}",
+            Runbook::Forget.command().word(&lost.node)
+        );
         return checks.refuse(reason, instead);
     }
     Ok(first)
@@ -162,7 +165,7 @@ fn network(
     asked: Asked<'_>,
     brokers: &[Broker<'_>],
     checks: &mut Checks<'_>,
-) -> Result<Vec<Step>, Refusal> {
+) -> Result<Vec<Step>, Refused> {
     let (mut steps, opened) = firewall::plan(asked, brokers);
     let nodes: Vec<NodeName> = brokers.iter().map(|it| it.node.clone()).collect();
     let mut met = network::met(asked.model, &nodes, asked.now);
@@ -188,7 +191,7 @@ fn network(
 }
 
 /// Compares the hosts with each other: the clock of this machine may be the wrong one.
-fn clocks(asked: Asked<'_>) -> Answer {
+fn clocks(asked: Asked<'_>) -> Judgement {
     let mut clocks = Vec::new();
     for host in asked.model.inventory.hosts.iter().map(|host| &host.name) {
         match asked.model.clock_ahead(host, asked.now) {

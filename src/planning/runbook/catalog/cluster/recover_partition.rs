@@ -64,7 +64,7 @@ fn sides(asking: &Asking<'_>) -> Prompt {
 }
 
 /// The target is the member to trust.
-pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refused> {
     let Target { model, now, .. } = target;
     let mut checks = Checks::new(target.action);
     // A member in maintenance mode has closed its API. The plan's data is current anyway.
@@ -97,7 +97,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
 
 /// Mnesia notices a partition when the sides reach each other again. A partition that shows only in
 /// what the members report about each other is not over yet.
-fn meet(target: Target<'_>) -> Answer {
+fn meet(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let pairs = model.partitions(now);
     let has_met = |node: &&NodeName| pairs.iter().any(|(one, _)| one == *node);
@@ -132,7 +132,7 @@ fn meet(target: Target<'_>) -> Answer {
 }
 
 /// Whether clients have another server while the others are down.
-fn served(target: Target<'_>, others: &[Target<'_>]) -> Answer {
+fn served(target: Target<'_>, others: &[Target<'_>]) -> Judgement {
     let orders = others.iter().flat_map(|other| rotation::drains(*other));
     let rows: Vec<_> = orders
         .filter(|order| rotation::is_for_amqp(target.model, order))

@@ -72,7 +72,7 @@ pub(in crate::runbook) fn plan(
     asked: Asked<'_>,
     only: &[NodeName],
     manner: RestartManner,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Asked { action, model, now } = asked;
     let members = order(model, only, now);
     let targets = members.iter().map(|node| asked.at(node));
@@ -169,12 +169,12 @@ pub(in crate::runbook) fn check(
     checks: &mut Checks<'_>,
     first: Target<'_>,
     targets: &[Target<'_>],
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let (model, now) = (first.model, first.now);
     let mut nodes = targets.iter().map(|target| target.node);
     if let Some(node) = nodes.find(|node| model.is_member(node, now) == Some(false)) {
         let reason = format!("{node} is not a member of the cluster");
-        return checks.refuse(reason, format!("join it first: join {node}"));
+        return checks.refuse(reason, advice!("join it first: {}", Runbook::Join.on(node)));
     }
     for check in [&FRESH, &CAPABILITY] {
         checks.make_each(check, targets);
@@ -205,7 +205,10 @@ pub(in crate::runbook) fn check(
     if model.running_without(node, now).1 <= 1 {
         let reason =
             format!("{node} is the only member: the whole cluster would be down meanwhile");
-        return checks.refuse(reason, format!("restart it alone: restart-node {node}"));
+        return checks.refuse(
+            reason,
+            advice!("restart it alone: {}", Runbook::RestartNode.on(node)),
+        );
     }
     Ok(())
 }

@@ -67,8 +67,11 @@ pub(in crate::runbook) static START_CLUSTER: Entry = RunbookSpec {
 const OFFLINE: Outside = Outside {
     programs: &[Program::Broker],
     why: "which cannot run commands while its broker is down",
-    instead: "start a container of the same image with its volumes and a shell, and run `rabbitmqctl \
-        forget_cluster_node --offline` there",
+    instead: || {
+        "start a container of the same image with its volumes and a shell, and run `rabbitmqctl \
+        forget_cluster_node --offline` there"
+            .into()
+    },
 };
 
 pub(in crate::runbook) static FORGET_OFFLINE: Entry = RunbookSpec {
@@ -133,8 +136,11 @@ pub(in crate::runbook) static RECOVER_LOST_NODE: Entry = RunbookSpec {
 });
 
 /// What gives up the lost members, as advice.
-fn give_up(model: &Model) -> String {
-    model.aim.run("recover-lost-node --fenced")
+fn give_up(model: &Model) -> Advice {
+    Runbook::RecoverLostNode
+        .command()
+        .left_open("--fenced")
+        .run(&model.aim)
 }
 
 /// The time limit from the systemd command until the Erlang VM is registered.
@@ -159,10 +165,11 @@ fn may_have_lost(Asked { model, now, .. }: Asked<'_>) -> bool {
 }
 
 /// The choice between waiting for members and giving them up.
-fn wait_or_give_up(model: &Model, lost: &str) -> String {
-    format!(
-        "wait for {lost}, then start-cluster loses nothing; if that never comes, make sure that what is \
+fn wait_or_give_up(model: &Model, lost: &str) -> Advice {
+    advice!(
+        "wait for {lost}, then {} loses nothing; if that never comes, make sure that what is \
          lost stays off, and run {}",
+        Runbook::StartCluster.named(),
         give_up(model)
     )
 }
@@ -172,7 +179,7 @@ fn wait_or_give_up(model: &Model, lost: &str) -> String {
 /// # Errors
 ///
 /// A refusal if a member is not declared, or its host cannot be reached for commands.
-fn members(asked: Asked<'_>) -> Result<Vec<Target<'_>>, Refusal> {
+fn members(asked: Asked<'_>) -> Result<Vec<Target<'_>>, Refused> {
     let declared: Vec<_> = asked
         .model
         .inventory

@@ -40,7 +40,7 @@ pub(in crate::runbook) static RELOAD: Entry = RunbookSpec {
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refused> {
     let Asked { action, model, now } = asked;
     let mut checks = Checks::new(action);
     let (mut files, mut handshakes, mut configs) = (Vec::new(), Vec::new(), Vec::new());
@@ -73,7 +73,10 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
             files.extend(own.iter().map(|it| file_fits(asked, on, it)));
             handshakes.extend(own.iter().map(|it| shakes_hands(on, it)));
             let is_so = !step.already.is_empty()
-                && step.already.iter().all(|it| it.ask(model, now).holds());
+                && step
+                    .already
+                    .iter()
+                    .all(|it| it.evaluate(model, now).holds());
             if program == Program::Haproxy && !is_so {
                 configs.push(front::accepts(model, on, Front::Haproxy, now));
                 effects.extend(service::effects(
@@ -86,10 +89,10 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
             steps.push(step);
         }
     }
-    checks.found(&CERTIFICATE_FITS, Answer::gravest(files));
-    checks.found(&SHAKES_HANDS, Answer::gravest(handshakes));
+    checks.found(&CERTIFICATE_FITS, Judgement::gravest(files));
+    checks.found(&SHAKES_HANDS, Judgement::gravest(handshakes));
     if !configs.is_empty() {
-        checks.found(&CONFIG_FITS, Answer::gravest(configs));
+        checks.found(&CONFIG_FITS, Judgement::gravest(configs));
     }
     if steps.is_empty() {
         return checks.refuse(
@@ -103,9 +106,9 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
     checks.plan(asked, effects, steps)
 }
 
-fn hosts<'a>(asked: Asked<'a>, nodes: &'a [NodeName]) -> Result<Vec<&'a HostEntry>, Refusal> {
+fn hosts<'a>(asked: Asked<'a>, nodes: &'a [NodeName]) -> Result<Vec<&'a HostEntry>, Refused> {
     let named = nodes.iter().map(|node| Ok(asked.at(node)?.host));
-    let named: Vec<&HostEntry> = named.collect::<Result<_, Refusal>>()?;
+    let named: Vec<&HostEntry> = named.collect::<Result<_, Refused>>()?;
     let is_meant = |host: &&HostEntry| {
         let is_named = named.iter().any(|it| it.name == host.name);
         is_named || (nodes.is_empty() && asked.model.takes_commands(host))
@@ -158,7 +161,7 @@ fn step(
     })
 }
 
-fn file_fits(asked: Asked<'_>, on: &HostName, listener: &TlsListener) -> Answer {
+fn file_fits(asked: Asked<'_>, on: &HostName, listener: &TlsListener) -> Judgement {
     let (Some(file), port) = (&listener.file, listener.port) else {
         return warning(format!(
             "the file for port {} of {on} is not known",
@@ -199,7 +202,7 @@ fn file_fits(asked: Asked<'_>, on: &HostName, listener: &TlsListener) -> Answer 
     }
 }
 
-fn shakes_hands(on: &HostName, listener: &TlsListener) -> Answer {
+fn shakes_hands(on: &HostName, listener: &TlsListener) -> Judgement {
     let port = listener.port;
     if listener.served.is_some() {
         yes(format!("port {port} of {on} shows its certificate"))

@@ -57,8 +57,11 @@ pub(in crate::runbook) static LB_DEPLOY: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Haproxy],
         why: contained::FILES,
-        instead: "change haproxy.cfg where it is kept for the container, then reload it: \
-            service HOST haproxy reload; restart it if it copies its files only when it starts, as with Kolla",
+        instead: || advice!(
+            "change haproxy.cfg where it is kept for the container, then reload it: {}; restart \
+             it if it copies its files only when it starts, as with Kolla",
+            Runbook::Service.command().placeholder("HOST").word("haproxy").word("reload")
+        ),
     }),
     ..USUAL
 }
@@ -89,7 +92,7 @@ pub(in crate::runbook) fn plan(
     hosts: &[HostName],
     adopt: Option<&HaproxyName>,
     undo: Option<&RunId>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let all = asked.model.inventory.balancers().map(|(host, _)| host);
     let hosts = meant(asked, all.collect(), hosts, Front::Haproxy)?;
     let holds = |host: &&HostEntry| asked.model.holds_a_vip(&host.name, asked.now);
@@ -102,7 +105,8 @@ pub(in crate::runbook) fn plan(
                  removed",
                 host.name
             );
-            return Checks::new(asked.action).refuse(reason, "undo vip-deploy first");
+            return Checks::new(asked.action)
+                .refuse(reason, advice!("undo {} first", Runbook::VipDeploy.named()));
         }
         return undoing(asked, &hosts, Front::Haproxy, run);
     }
@@ -147,7 +151,7 @@ pub(in crate::runbook) fn files<'a>(
     adopt: Option<&HaproxyName>,
     theirs: Theirs,
     coming: &[&NodeName],
-) -> Result<Files<'a>, Refusal> {
+) -> Result<Files<'a>, Refused> {
     let mut files = Files::default();
     for host in hosts {
         let file = crate::runbook::deploy::file(asked, host, ConfigKind::Haproxy)?;
@@ -205,22 +209,25 @@ fn ports(asked: Asked<'_>, host: &HostEntry) -> Vec<u16> {
     listed.map(|it| it.port).chain([plain]).collect()
 }
 
-fn obstacle(model: &Model, host: &HostEntry, why: &Obstacle) -> Answer {
+fn obstacle(model: &Model, host: &HostEntry, why: &Obstacle) -> Judgement {
     let instead = match why {
         Obstacle::Serves(proxy) => {
-            format!("let rmqtop write it from now on: lb-deploy --adopt {proxy}")
+            advice!(
+                "let rmqtop write it from now on: {}",
+                Runbook::LbDeploy.command().option("adopt", proxy)
+            )
         }
-        Obstacle::Managed(_) => "leave out --adopt".to_owned(),
-        Obstacle::Taken(..) => "remove one of the two `bind` lines".to_owned(),
-        Obstacle::Missing(_) => format!("see its proxies: {}", model.aim.bare(Rmqtop::Status)),
-        Obstacle::NoPort => "add `amqp_port` to the configuration of the cluster".to_owned(),
-        Obstacle::Open(_) => "correct that line first".to_owned(),
+        Obstacle::Managed(_) => "leave out --adopt".into(),
+        Obstacle::Taken(..) => "remove one of the two `bind` lines".into(),
+        Obstacle::Missing(_) => advice!("see its proxies: {}", model.aim.bare(Rmqtop::Status)),
+        Obstacle::NoPort => "add `amqp_port` to the configuration of the cluster".into(),
+        Obstacle::Open(_) => "correct that line first".into(),
     };
     no(format!("haproxy.cfg of {}: {why}", host.name)).instead(instead)
 }
 
 /// The proxy as it should be on this load balancer.
-fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy, Refusal> {
+fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy, Refused> {
     let (model, now) = (asked.model, asked.now);
     let inventory = &model.inventory;
     let installed = || {
@@ -255,7 +262,7 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
     let members = inventory.nodes().map(|(host, node)| {
         let member = member(asked, on, host, node)?;
         let is_out = member.is_out && !coming.contains(&node);
-        Ok(Member { is_out, ..member })
+        Ok::<_, Refused>(Member { is_out, ..member })
     });
     let balancer = on.balancer.as_ref();
     let name = balancer.and_then(|it| it.backend.as_deref());

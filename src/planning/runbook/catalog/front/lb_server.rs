@@ -207,7 +207,7 @@ pub(in crate::runbook) fn plan(
     to: ServerState,
     shut_after: Option<Patience>,
     manner: ServerManner,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let model = asked.model;
     let mut checks = Checks::new(asked.action);
     let mut servers: Vec<KnownServer<'_>> = Vec::new();
@@ -258,7 +258,7 @@ fn commands<'a>(
     servers: &[KnownServer<'a>],
     to: ServerState,
     shut_after: Option<Patience>,
-) -> (Vec<ServerCommand<'a>>, Answer) {
+) -> (Vec<ServerCommand<'a>>, Judgement) {
     let (mut all, mut answers) = (Vec::new(), Vec::new());
     for (host, entry) in asked.model.inventory.balancers() {
         let on = &host.name;
@@ -278,11 +278,11 @@ fn commands<'a>(
             Err(answer) => answers.push(answer),
         }
     }
-    (all, Answer::gravest(answers))
+    (all, Judgement::gravest(answers))
 }
 
 /// Clients must not reach a broker outside this cluster.
-fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
+fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Judgement {
     let (model, now) = (asked.model, asked.now);
     let nodes: BTreeSet<&NodeName> = servers
         .iter()
@@ -291,13 +291,13 @@ fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
     if nodes.is_empty() {
         return warning("rmqtop cannot match this server to a member");
     }
-    Answer::gravest(nodes.into_iter().map(|node| {
+    Judgement::gravest(nodes.into_iter().map(|node| {
         match model.is_member(node, now) {
             Some(true) => yes(format!("{node} is a member")),
             Some(false) => no(format!(
                 "{node} is not a member: clients would reach another cluster's broker"
             ))
-            .instead(format!("join it first: join {node}")),
+            .instead(advice!("join it first: {}", Runbook::Join.on(node))),
             None => warning(format!("whether {node} is a member is not known")),
         }
     }))

@@ -36,7 +36,9 @@ pub(in crate::runbook) static LOGS_SETUP: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
         why: "which logs to the container engine",
-        instead: "set the logging driver of the container; the logs pane shows what it prints",
+        instead: || {
+            "set the logging driver of the container; the logs pane shows what it prints".into()
+        },
     }),
     ..USUAL
 }
@@ -70,7 +72,7 @@ fn logs_of(model: &Model, host: &HostEntry) -> Vec<Log> {
     here.map(|(_, log)| log).collect()
 }
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Draft, Refused> {
     let hosts = meant(asked, fronts(asked.model), hosts, "HAProxy or keepalived")?;
     let (mut evidence, mut steps, mut back) = (Vec::new(), Vec::new(), Vec::new());
     for host in hosts {
@@ -98,7 +100,7 @@ fn wanted<'a>(
     asked: Asked<'a>,
     host: &HostEntry,
     evidence: &mut Vec<String>,
-) -> Result<Edits<'a>, Refusal> {
+) -> Result<Edits<'a>, Refused> {
     let on = &host.name;
     let logs = logs_of(asked.model, host);
     let proxy = config::file(asked.model, on, ConfigKind::Haproxy, asked.now);

@@ -160,14 +160,14 @@ pub(in crate::runbook) fn plan(
     host: &HostName,
     program: Front,
     order: ServiceOrder,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (model, now) = (asked.model, asked.now);
     let entry = find(asked, host, program)?;
     asked.reached(entry)?;
     let mut checks = Checks::new(asked.action);
     checks.found(&FRESH, fresh::front(model, host, program, now));
     let step = step(asked, entry, program, order);
-    let already = Answer::gravest(step.already.iter().map(|it| it.ask(model, now)));
+    let already = Judgement::gravest(step.already.iter().map(|it| it.evaluate(model, now)));
     let is_so = !step.already.is_empty() && already.holds();
     for (check, answer) in of(asked, entry, program, order) {
         if is_so {
@@ -184,7 +184,7 @@ pub(in crate::runbook) fn plan(
     checks.plan(asked, effects, vec![step])
 }
 
-fn find<'a>(asked: Asked<'a>, host: &HostName, program: Front) -> Result<&'a HostEntry, Refusal> {
+fn find<'a>(asked: Asked<'a>, host: &HostName, program: Front) -> Result<&'a HostEntry, Refused> {
     let inventory = &asked.model.inventory;
     if let Some(entry) = inventory.host(host).filter(|entry| has(entry, program)) {
         return Ok(entry);
@@ -209,7 +209,7 @@ fn of(
     host: &HostEntry,
     program: Front,
     order: ServiceOrder,
-) -> Vec<(Check, Answer)> {
+) -> Vec<(Check, Judgement)> {
     let (model, now) = (asked.model, asked.now);
     let fits = || front::accepts(model, &host.name, program, now);
     let can_stop = || front::can_stop(model, host, program, now);

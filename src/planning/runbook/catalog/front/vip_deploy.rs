@@ -2,13 +2,15 @@
 //! after the other. The settings that hosts must share to accept each other's adverts never change while
 //! two of them run; otherwise both would take the VIP.
 
+mod adverts;
+
 use super::lb_deploy;
 use crate::blueprint::keepalived::Instance;
-use crate::blueprint::keepalived::place::{Language, Obstacle, Placed, edit};
+use crate::blueprint::keepalived::place::{Obstacle, Placed, edit};
 use crate::model::host::HostAddress;
 use crate::model::name::RunId;
 use crate::model::observation::FailureKind;
-use crate::model::source::config_files::{ConfigKind, Content, OTHER_PASSWORD, PASSWORD};
+use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::vrrp::VrrpInstance;
 use crate::runbook::checks::{FRONT_SERVES, VRRP_AGREED};
 use crate::runbook::contained;
@@ -17,6 +19,7 @@ use crate::runbook::deploy::{
 };
 use crate::runbook::judge::{canary, front};
 use crate::runbook::prelude::*;
+use adverts::agreed;
 use std::net::IpAddr;
 
 pub(in crate::runbook) static VIP_DEPLOY: Entry = RunbookSpec {
@@ -55,8 +58,17 @@ pub(in crate::runbook) static VIP_DEPLOY: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Keepalived],
         why: contained::FILES,
-        instead: "change keepalived.conf where it is kept for the container, then reload \
-            it: service HOST keepalived reload; restart it if it copies its files only when it starts, as with Kolla",
+        instead: || {
+            advice!(
+                "change keepalived.conf where it is kept for the container, then reload it: {}; \
+                 restart it if it copies its files only when it starts, as with Kolla",
+                Runbook::Service
+                    .command()
+                    .placeholder("HOST")
+                    .word("keepalived")
+                    .word("reload")
+            )
+        },
     }),
     ..USUAL
 }
@@ -85,7 +97,7 @@ pub(in crate::runbook) fn plan(
     hosts: &[HostName],
     adopt: Option<&Shown>,
     undo: Option<&RunId>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (model, now) = (asked.model, asked.now);
     let all: Vec<&HostEntry> = model.inventory.vrrp_hosts().collect();
     let meant = meant(asked, all, hosts, Front::Keepalived)?;
@@ -133,7 +145,7 @@ pub(in crate::runbook) struct VrrpFiles<'a> {
     /// The host that has the VIP afterwards.
     pub(in crate::runbook) takes: &'a HostEntry,
     /// Whether the hosts accept each other's adverts.
-    pub(in crate::runbook) agreed: Answer,
+    pub(in crate::runbook) agreed: Judgement,
     /// Whether a host that holds the VIP keeps the same VRRP instance.
     pub(in crate::runbook) is_steady: bool,
 }
@@ -145,7 +157,7 @@ pub(in crate::runbook) fn files<'a>(
     adopt: Option<&Shown>,
     theirs: Theirs,
     held: Option<&HostName>,
-) -> Result<VrrpFiles<'a>, Refusal> {
+) -> Result<VrrpFiles<'a>, Refused> {
     let inventory = &asked.model.inventory;
     let all: Vec<&HostEntry> = inventory.vrrp_hosts().collect();
     let (mut speakers, mut files) = (Vec::new(), Files::default());
@@ -203,7 +215,7 @@ pub(in crate::runbook) fn files<'a>(
 }
 
 /// Refuses if somebody set the VIP on a host by hand: keepalived on another host would take it too.
-fn not_by_hand(asked: Asked<'_>, held: Option<&HostName>) -> Result<(), Refusal> {
+fn not_by_hand(asked: Asked<'_>, held: Option<&HostName>) -> Result<(), Refused> {
     let speaks = |host: &HostName| {
         let entry = asked.model.inventory.host(host);
         let speaks =
@@ -289,20 +301,23 @@ impl<'a> Speaker<'a> {
     }
 }
 
-fn obstacle(model: &Model, host: &HostEntry, why: &Obstacle) -> Answer {
+fn obstacle(model: &Model, host: &HostEntry, why: &Obstacle) -> Judgement {
     let instead = match why {
         Obstacle::Holds(name) => {
-            format!("let rmqtop write it from now on: vip-deploy --adopt {name}")
+            advice!(
+                "let rmqtop write it from now on: {}",
+                Runbook::VipDeploy.command().option("adopt", name)
+            )
         }
-        Obstacle::Managed(_) => "leave out --adopt".to_owned(),
-        Obstacle::Missing(_) => format!("see its instances: {}", model.aim.bare(Rmqtop::Status)),
-        Obstacle::Strict => "remove `vrrp_strict` there first".to_owned(),
+        Obstacle::Managed(_) => "leave out --adopt".into(),
+        Obstacle::Missing(_) => advice!("see its instances: {}", model.aim.bare(Rmqtop::Status)),
+        Obstacle::Strict => "remove `vrrp_strict` there first".into(),
         Obstacle::Taken(..) => "remove it if it is the package's example; otherwise give \
              `virtual_router_id` in `[clusters.….blueprint]` of the configuration"
-            .to_owned(),
-        Obstacle::Lacks(..) => "put all VIPs of the cluster into one instance first".to_owned(),
-        Obstacle::Deaf(name) => format!("add the other hosts to `unicast_peer` of {name} first"),
-        Obstacle::Elsewhere(_) | Obstacle::Unclear(_) => "change that instance by hand".to_owned(),
+            .into(),
+        Obstacle::Lacks(..) => "put all VIPs of the cluster into one instance first".into(),
+        Obstacle::Deaf(name) => advice!("add the other hosts to `unicast_peer` of {name} first"),
+        Obstacle::Elsewhere(_) | Obstacle::Unclear(_) => "change that instance by hand".into(),
     };
     no(format!("keepalived.conf of {}: {why}", host.name)).instead(instead)
 }
@@ -337,7 +352,7 @@ fn instance(
     at: usize,
     host: &HostEntry,
     all: &[&HostEntry],
-) -> Result<Instance, Refusal> {
+) -> Result<Instance, Refused> {
     let inventory = &asked.model.inventory;
     let wanted = &inventory.blueprint;
     let (interface, own) = place(asked, host)?;
@@ -379,7 +394,7 @@ fn instance(
 }
 
 /// The interface on which a host sends adverts to the others, with its address there.
-fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refusal> {
+fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refused> {
     let (model, inventory) = (asked.model, &asked.model.inventory);
     let report = model.address(&host.name, asked.now);
     let Some(report) = report else {
@@ -410,82 +425,4 @@ fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refusal
     });
     let instead = "give `interface` in `[clusters.….blueprint]` of the configuration";
     Err(forbidden(asked, answer.instead(instead)))
-}
-
-/// Whether all hosts accept each other's adverts, even while only some have the new file.
-fn agreed(asked: Asked<'_>, all: &[Speaker<'_>], held: Option<&HostName>) -> Answer {
-    let Some(first) = all.first() else {
-        return moot("no other host may hold the VIP");
-    };
-    let language = &first.placed.language;
-    if let Some(other) = all.iter().find(|it| it.placed.language != *language) {
-        let (a, b) = (&first.host.name, &other.host.name);
-        let words = format!(
-            "{a} and {b} would not hear each other, and both take the VIP: {}",
-            language.differences(&other.placed.language)
-        );
-        return no(words).instead("give both VRRP instances the same settings first");
-    }
-    // A host whose file stays as it is does not send adverts to a new host.
-    let mut read = all.iter().filter(|it| !it.is_written);
-    let is_deaf = |it: &&Speaker<'_>| {
-        let peers = live(asked, it.host).and_then(|instance| instance.peers.as_ref());
-        peers.is_some_and(|peers| peers.len() < it.instance.peers.len())
-    };
-    if let Some(deaf) = read.find(is_deaf) {
-        let name = &deaf.host.name;
-        let words = format!(
-            "keepalived on {name} does not send adverts to every host: two would hold the VIP"
-        );
-        return no(words).instead("write all hosts in one run: vip-deploy");
-    }
-    let up = all.iter();
-    let up = up.filter(|it| runs(asked, it.host, Front::Keepalived));
-    let up: Vec<&Speaker<'_>> = up.collect();
-    if let Some(change) = change(asked, &up, language).filter(|_| up.len() > 1) {
-        let words = format!("{change}: until every host has it, several would hold the VIP");
-        let others = up.iter().map(|it| &it.host.name);
-        let others = others.filter(|host| Some(*host) != held);
-        return no(words).instead(format!("stop keepalived on {} first", and(others)));
-    }
-    let sends = |it: &Speaker<'_>| {
-        let mut text = it.placed.edit.iter().flat_map(|edit| &edit.text);
-        it.is_written && text.any(|line| line.contains(PASSWORD))
-    };
-    // A file that stays as it is has the password of the configuration.
-    let is_kept = |it: &Speaker<'_>| {
-        it.placed.edit.is_none() && it.file.lines.iter().any(|line| line.ends_with(PASSWORD))
-    };
-    let is_unread = |it: &&Speaker<'_>| {
-        it.placed.had_password == Some(true) && !it.had(PASSWORD) && !is_kept(it)
-    };
-    if all.iter().any(sends) && up.iter().any(is_unread) {
-        return warning(
-            "a VRRP password is already set, and rmqtop cannot read it: if the configured one \
-             differs, two hosts will hold the VIP",
-        );
-    }
-    yes("every host receives the others' adverts")
-}
-
-/// A change that would stop the hosts from accepting each other's adverts while only some of them have it.
-fn change(asked: Asked<'_>, up: &[&Speaker<'_>], wanted: &Language) -> Option<String> {
-    let is_new = |it: &&Speaker<'_>| {
-        let known = live(asked, it.host).and_then(|instance| instance.router_id);
-        known.is_some_and(|known| known.to_string() != wanted.router_id)
-    };
-    if up.iter().any(is_new) {
-        let id = &wanted.router_id;
-        return Some(format!("the virtual router id changes to {id}"));
-    }
-    if wanted.has_password && up.iter().any(|it| it.had(OTHER_PASSWORD)) {
-        return Some("the VRRP password changes".to_owned());
-    }
-    let had = |it: &&Speaker<'_>| it.placed.had_password == Some(!wanted.has_password);
-    let words = if wanted.has_password {
-        "a VRRP password is added"
-    } else {
-        "the VRRP password is removed"
-    };
-    up.iter().any(had).then(|| words.to_owned())
 }

@@ -48,7 +48,16 @@ pub(in crate::runbook) static VIP_DRILL: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
         why: "which systemd would not start again if the drill were interrupted",
-        instead: "stop and start the program yourself: service HOST keepalived stop",
+        instead: || {
+            advice!(
+                "stop and start the program yourself: {}",
+                Runbook::Service
+                    .command()
+                    .placeholder("HOST")
+                    .word("keepalived")
+                    .word("stop")
+            )
+        },
     }),
     ..USUAL
 }
@@ -73,7 +82,12 @@ const SETTLED: Duration = Duration::from_secs(6);
 /// heartbeat, which may take longer.
 const RECONNECTS: Duration = Duration::from_secs(15);
 
-const OTHER_MODE: &str = "try another mode: vip-drill --mode keepalived";
+fn other_mode() -> Advice {
+    advice!(
+        "try another mode: {}",
+        Runbook::VipDrill.command().option("mode", "keepalived")
+    )
+}
 
 /// The hosts and the fault of a drill.
 struct Scene<'a> {
@@ -88,7 +102,7 @@ struct Scene<'a> {
     patience: Duration,
 }
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft, Refused> {
     let (model, now) = (asked.model, asked.now);
     let mut checks = Checks::new(asked.action);
     let vips = model.vips(now);
@@ -106,7 +120,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft,
     let standbys = held.iter().flat_map(|vip| &vip.standbys);
     let standbys = standbys.filter_map(|host| model.inventory.host(host));
     let serving = standbys.map(|host| front::awaits(model, host, now));
-    checks.found(&FRONT_SERVES, Answer::gravest(serving));
+    checks.found(&FRONT_SERVES, Judgement::gravest(serving));
     let node = cut_off(asked, from, mode)?;
     if let Some(node) = node {
         checks.of_stop(asked.at(node)?, NOT_RUNNING);
@@ -147,12 +161,12 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft,
 }
 
 /// Whether this can fail on the host, and be measured from here.
-fn possible(asked: Asked<'_>, from: &HostEntry, mode: Failing) -> Result<(), Refusal> {
+fn possible(asked: Asked<'_>, from: &HostEntry, mode: Failing) -> Result<(), Refused> {
     let on = &from.name;
     let mut checks = Checks::new(asked.action);
     if matches!(mode, Failing::Haproxy | Failing::Hang) && from.balancer.is_none() {
         let reason = format!("{on} holds the VIP, and your configuration names no HAProxy there");
-        return checks.refuse(reason, OTHER_MODE);
+        return checks.refuse(reason, other_mode());
     }
     if mode == Failing::Host && from.access == Access::Local {
         let reason = format!("rmqtop runs on {on}, and would cut itself off");
@@ -166,7 +180,7 @@ fn cut_off<'a>(
     asked: Asked<'a>,
     from: &HostEntry,
     mode: Failing,
-) -> Result<Option<&'a NodeName>, Refusal> {
+) -> Result<Option<&'a NodeName>, Refused> {
     let nodes = asked.model.inventory.nodes();
     let nodes = nodes.filter(|(host, _)| mode == Failing::Host && host.machine == from.machine);
     let nodes: Vec<&NodeName> = nodes.map(|(_, node)| node).collect();
@@ -176,7 +190,7 @@ fn cut_off<'a>(
             "{} run on one host: the drill would cut them off at once",
             and(&nodes)
         );
-        return Checks::new(asked.action).refuse(reason, OTHER_MODE);
+        return Checks::new(asked.action).refuse(reason, other_mode());
     }
     Ok(nodes.first().copied())
 }
@@ -190,7 +204,7 @@ fn port(asked: Asked<'_>, on: &HostEntry) -> Option<u16> {
     })
 }
 
-fn foreseen(takeover: &Takeover, mode: Failing) -> Answer {
+fn foreseen(takeover: &Takeover, mode: Failing) -> Judgement {
     let words = takeover.to_string();
     match takeover {
         Takeover::By(..) => yes(match mode {

@@ -55,7 +55,7 @@ fn standbys(asking: &Asking<'_>) -> Prompt {
     Prompt::pick(std::iter::once(any).chain(choices).collect())
 }
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Result<Draft, Refused> {
     let (model, now) = (asked.model, asked.now);
     let mut checks = Checks::new(asked.action);
     let vips = model.vips(now);
@@ -94,7 +94,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Resul
 pub(in crate::runbook) fn holder<'a>(
     asked: Asked<'a>,
     vips: &[VipView],
-) -> Result<&'a HostEntry, Refusal> {
+) -> Result<&'a HostEntry, Refused> {
     let mut holders: Vec<&HostName> = vips.iter().flat_map(|vip| &vip.holders).collect();
     holders.dedup();
     let reason = match holders.as_slice() {
@@ -115,7 +115,11 @@ pub(in crate::runbook) fn holder<'a>(
 }
 
 /// Whether another host, or the wanted one, could take every VIP.
-pub(in crate::runbook) fn ready(model: &Model, held: &[VipView], to: Option<&HostName>) -> Answer {
+pub(in crate::runbook) fn ready(
+    model: &Model,
+    held: &[VipView],
+    to: Option<&HostName>,
+) -> Judgement {
     let answers = held.iter().map(|vip| {
         let address = vip.address;
         let can = |host: &HostName| vip.standbys.contains(host);
@@ -133,7 +137,7 @@ pub(in crate::runbook) fn ready(model: &Model, held: &[VipView], to: Option<&Hos
             (None, standbys) => yes(format!("{} can take {address}", and(standbys))),
         }
     });
-    Answer::gravest(answers)
+    Judgement::gravest(answers)
 }
 
 /// What keepalived does afterwards on the previous holder.

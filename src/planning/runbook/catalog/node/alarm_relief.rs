@@ -49,7 +49,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Beyond this share of the memory the system itself may run short.
 const LAST_SAFE: u8 = 80;
 
-pub(in crate::runbook) fn plan(target: Target<'_>, limit: AlarmLimit) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, limit: AlarmLimit) -> Result<Draft, Refused> {
     let (model, node, now) = (target.model, target.node, target.now);
     let mut checks = Checks::of_change(target);
     let resource = limit.resource();
@@ -77,7 +77,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, limit: AlarmLimit) -> Result<
     checks.plan(target, effects(target, limit), vec![step])
 }
 
-fn is_safe(target: Target<'_>, limit: AlarmLimit) -> Answer {
+fn is_safe(target: Target<'_>, limit: AlarmLimit) -> Judgement {
     let node = target.node;
     let stats = target.model.node(node, target.now).stats;
     match limit {

@@ -28,7 +28,9 @@ pub(in crate::runbook) static COOKIE_ALIGN: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Broker],
         why: "which gets its Erlang cookie from whatever created it",
-        instead: "give all containers the same cookie where they are defined, and recreate them",
+        instead: || {
+            "give all containers the same cookie where they are defined, and recreate them".into()
+        },
     }),
     ..USUAL
 }
@@ -49,7 +51,7 @@ fn stopped(asking: &Asking<'_>) -> Prompt {
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refused> {
     let from = source(asked, nodes)?;
     let wanted = wanted(asked, nodes, from);
     let mut checks = Checks::new(asked.action);
@@ -81,7 +83,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
 
 /// The node whose cookie is used: a member that runs and answers; if no node answers, the first
 /// declared node that is not to be changed itself.
-fn source<'a>(asked: Asked<'a>, nodes: &[NodeName]) -> Result<&'a NodeName, Refusal> {
+fn source<'a>(asked: Asked<'a>, nodes: &[NodeName]) -> Result<&'a NodeName, Refused> {
     let (model, mut checks) = (asked.model, Checks::new(asked.action));
     if model.views(asked.now).next().is_some() {
         let via = asked.via(None, None)?;
@@ -124,11 +126,11 @@ fn shared(node: &NodeName, from: &NodeName) -> Question {
 }
 
 fn is_shared(asked: Asked<'_>, node: &NodeName, from: &NodeName) -> bool {
-    shared(node, from).ask(asked.model, asked.now).holds()
+    shared(node, from).evaluate(asked.model, asked.now).holds()
 }
 
 /// A cookie must not change under a running member: that would cut it off.
-fn untouched(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn untouched(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     checks.require(target, Target::is_seen, "so its disk cannot be read")?;
     let node = target.node;
     let own = &target.host.name;
@@ -139,7 +141,7 @@ fn untouched(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
     }
     checks.refuse(
         format!("{node} is a member and its Erlang VM is up; it keeps the cookie it started with"),
-        format!("stop it first: stop-node {node}"),
+        advice!("stop it first: {}", Runbook::StopNode.on(node)),
     )
 }
 

@@ -115,7 +115,7 @@ const JOIN_DEADLINE: Duration = Duration::from_secs(300);
 /// A virtual host starts with its node; large ones must read their message stores.
 const VHOSTS_DEADLINE: Duration = Duration::from_secs(180);
 
-pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refused> {
     let (node, via) = (target.node, target.through());
     if kind == NodeType::Ram
         && let Some(reason) = target.model.capability(target.now).lacks_ram()
@@ -127,7 +127,7 @@ pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Dra
     if target.is_forgotten() {
         return checks.refuse(
             format!("{node} does not know that {via} has forgotten it, and cannot join"),
-            format!("rejoin {node}, which moves its data aside"),
+            advice!("{}, which moves its data aside", Runbook::Rejoin.on(node)),
         );
     }
     checks.refuse_blank(target)?;
@@ -144,13 +144,17 @@ pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Dra
     if kind == NodeType::Ram && known_as == Some(NodeType::Disc) {
         return checks.refuse(
             format!("{node} is already a disc member, and joining would not change that"),
-            format!("node-type {node} ram"),
+            Advice::from(Runbook::NodeType.on(node).word("ram")),
         );
     }
     if target.state == NodeState::AppStopped {
         return checks.refuse(
             format!("{node} is already a member; its app is stopped"),
-            format!("start-app {node}, or rejoin {node} if it cannot start"),
+            advice!(
+                "{}, or {} if it cannot start",
+                Runbook::StartApp.on(node),
+                Runbook::Rejoin.on(node)
+            ),
         );
     }
     checks.plan(target, Vec::new(), steps)
@@ -159,7 +163,7 @@ pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Dra
 /// Like `join`, after the cluster has forgotten its old records of the node. A node that cannot
 /// boot starts with an empty disk: it considers itself a member of a cluster that has forgotten it,
 /// or its data is unusable.
-pub(in crate::runbook) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let (listed, cannot_boot) = (target.is_listed(), cannot_boot(target));
     let mut checks = joining(target);
     if cannot_boot {
@@ -310,7 +314,7 @@ fn joining(target: Target<'_>) -> Checks<'_> {
     checks
 }
 
-fn startable(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn startable(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     let (node, host) = (target.node, &target.host.name);
     checks.require(
         target,

@@ -76,7 +76,7 @@ pub(in crate::runbook) static FORGET: Entry = RunbookSpec {
 const RESET_DEADLINE: Duration = Duration::from_secs(120);
 const FORGET_DEADLINE: Duration = Duration::from_secs(180);
 
-pub(in crate::runbook) fn leave(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn leave(target: Target<'_>) -> Result<Draft, Refused> {
     let node = target.node;
     let mut checks = Checks::new(target.action);
     checks.refuse_blank(target)?;
@@ -132,7 +132,7 @@ fn going(
     mut checks: Checks<'_>,
     fate: String,
     steps: Vec<Step>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let servers = Servers::of(target);
     let (files, risks) = file::out(target.into(), std::slice::from_ref(target.node));
     let (mut before, mut blast) = (vec![target.others_unchanged()], Vec::new());
@@ -153,7 +153,7 @@ fn going(
     Ok(plan.closing(closing).copying(target.kept()))
 }
 
-fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     let (node, via) = (target.node, target.through());
     if target.is_listed() {
         checks.of_removal(target);
@@ -165,7 +165,11 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
                 "{via} has forgotten {node}, but {node} does not know that: reset would not find \
                 its cluster"
             ),
-            format!("rejoin {node}, or wipe {node} to make it a blank standalone node"),
+            advice!(
+                "{}, or {} to make it a blank standalone node",
+                Runbook::Rejoin.on(node),
+                Runbook::Wipe.on(node)
+            ),
         );
     } else {
         checks.of_nothing(target, "it is not a member any more");
@@ -173,7 +177,11 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
     if !target.is_up() {
         return checks.refuse(
             target.state_reason("and only a node whose Erlang VM is up can leave"),
-            format!("start-node {node}, or, if it is gone for good, forget {node}"),
+            advice!(
+                "{}, or, if it is gone for good, {}",
+                Runbook::StartNode.on(node),
+                Runbook::Forget.on(node)
+            ),
         );
     }
     // Replicas are removed before a member is reset, because afterwards they would stay for good;
@@ -194,7 +202,11 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
                 "{node} has replicas of quorum queues, which cannot be removed while its app is \
                 stopped"
             ),
-            format!("forget {node}, which removes them; or start-app {node}, then leave"),
+            advice!(
+                "{}, which removes them; or {}, then leave",
+                Runbook::Forget.on(node),
+                Runbook::StartApp.on(node)
+            ),
         );
     }
     Ok(())
@@ -204,7 +216,7 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
 pub(in crate::runbook) fn keep_streams(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let Target {
         model, node, now, ..
     } = target;
@@ -216,7 +228,10 @@ pub(in crate::runbook) fn keep_streams(
     let instead = if target.is_running() {
         strengthen(model, node, now)
     } else {
-        format!("give them another one: quorum-grow {}", target.through())
+        advice!(
+            "give them another one: {}",
+            Runbook::QuorumGrow.command().word(target.through())
+        )
     };
     let streams = some(&impact.streams);
     checks.refuse(
@@ -225,7 +240,7 @@ pub(in crate::runbook) fn keep_streams(
     )
 }
 
-pub(in crate::runbook) fn forget(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn forget(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let mut checks = Checks::new(target.action);
     let steps = if target.is_blank() {
         // It takes no part in any quorum, but the others only forget a node that is down.
@@ -268,8 +283,9 @@ pub(super) fn weigh_streams(target: Target<'_>, checks: &mut Checks<'_>, consent
         let answer = no(format!(
             "{node} has the only replica of these streams: {names}"
         ));
-        let instead = format!(
-            "if {node} still has its data, start it, and give them another one: quorum-grow {via}"
+        let instead = advice!(
+            "if {node} still has its data, start it, and give them another one: {}",
+            Runbook::QuorumGrow.on(via)
         );
         loss::weigh(checks, &STREAMS_KEPT, answer.instead(instead), consent);
     }

@@ -180,7 +180,7 @@ fn manner(asking: &Asking<'_>) -> Prompt {
     }
 }
 
-pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refused> {
     stopping_app(
         target,
         "stops its app",
@@ -189,7 +189,7 @@ pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refusal>
 }
 
 /// If the app is already stopped, it is only started.
-pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refused> {
     refuse_if_removed(target, &mut Checks::new(target.action))?;
     let start = vec![target.start_app()];
     stopping_app(
@@ -200,17 +200,17 @@ pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refus
 }
 
 /// Refuses to start the app of a node that its cluster removed while it was down.
-fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     if target.is_running() || !target.beside_a_member().is_forgotten() {
         return Ok(());
     }
     let node = target.node;
     let reason =
         format!("the cluster has removed {node}: its app cannot start until it joins again");
-    checks.refuse(reason, format!("rejoin {node}"))
+    checks.refuse(reason, Advice::from(Runbook::Rejoin.on(node)))
 }
 
-fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draft, Refusal> {
+fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draft, Refused> {
     let mut checks = Checks::new(target.action);
     checks.of_stop(target, "the app is already stopped: clients lose nothing");
     checks.require(
@@ -225,7 +225,7 @@ fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draf
     )
 }
 
-pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::of_start(target);
     refuse_if_removed(target, &mut checks)?;
     checks.require(
@@ -237,7 +237,7 @@ pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refusal
     checks.plan(target, Vec::new(), steps)
 }
 
-pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::new(target.action);
     let mut blast = Vec::new();
     if target.draining() {
@@ -245,7 +245,13 @@ pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refusal> {
     } else if target.lacks_safe_drain() {
         let reason =
             "before RabbitMQ 3.8.12, maintenance mode is missing or can empty mirrored queues";
-        return checks.refuse(reason, format!("stop its app: stop-app {}", target.node));
+        return checks.refuse(
+            reason,
+            advice!(
+                "stop its app: {}",
+                Runbook::StopApp.command().word(&target.node)
+            ),
+        );
     } else {
         checks.of_stop(target, NOT_RUNNING);
         blast = blast::of_drain(target);
@@ -254,7 +260,7 @@ pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refusal> {
     checks.plan(target, blast, rotation::stopped(target, target.drain()))
 }
 
-pub(in crate::runbook) fn revive(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn revive(target: Target<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::of_start(target);
     checks.require(target, Target::is_running, ONLY_RUNNING)?;
     let steps = rotation::started(target, vec![target.revive()]);
@@ -263,7 +269,7 @@ pub(in crate::runbook) fn revive(target: Target<'_>) -> Result<Draft, Refusal> {
 
 const ONLY_RUNNING: &str = "and only a running member can be in maintenance mode";
 
-pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::of_start(target);
     checks.make(&DATA_THERE, target);
     let fits = |target: Target<'_>| {
@@ -282,7 +288,7 @@ pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refusa
 pub(in crate::runbook) fn stop_node(
     target: Target<'_>,
     manner: StopManner,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     if manner == StopManner::Kill {
         return kill(target);
     }
@@ -291,7 +297,7 @@ pub(in crate::runbook) fn stop_node(
 }
 
 /// If it is already down, it is only started.
-pub(in crate::runbook) fn restart_node(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn restart_node(target: Target<'_>) -> Result<Draft, Refused> {
     let (mut checks, step) = to_stop(target);
     checks.make(&DATA_THERE, target);
     let start = target.unlimited(target.start_node());
@@ -320,7 +326,7 @@ fn when_asked(
     mut checks: Checks<'_>,
     verb: &str,
     steps: Vec<Step>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let hangs_not = |target: Target<'_>| target.state != NodeState::Hung;
     checks.require(target, hangs_not, "so it would not stop normally")?;
     checks.require(target, Target::is_seen, UNSEEN)?;
@@ -331,7 +337,7 @@ const UNSEEN: &str = "so rmqtop cannot tell what it would stop";
 
 /// Plans the kill of a node that no longer answers, so no report from it can forbid this. A running
 /// node is not killed.
-fn kill(target: Target<'_>) -> Result<Draft, Refusal> {
+fn kill(target: Target<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::new(target.action);
     checks.make(&FRESH, target);
     for check in [&CAPABILITY, &PARTITION, &COMPANY, &BALANCERS, &DRAINABLE] {
@@ -340,7 +346,10 @@ fn kill(target: Target<'_>) -> Result<Draft, Refusal> {
     if target.is_running() {
         let node = target.node;
         let reason = format!("{node} runs and answers, and would stop normally");
-        return checks.refuse(reason, format!("stop-node {node}, without --kill"));
+        return checks.refuse(
+            reason,
+            advice!("{}, without --kill", Runbook::StopNode.on(node)),
+        );
     }
     checks.require(target, Target::is_seen, UNSEEN)?;
     let blast = blast::of_kill(target, "it runs again");

@@ -25,7 +25,7 @@ pub(in crate::runbook) static WIPE: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Broker],
         why: "whose data is a volume that cannot be moved aside while it is attached",
-        instead: disk::VOLUME_BY_HAND,
+        instead: disk::volume_by_hand,
     }),
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
@@ -46,10 +46,10 @@ pub(in crate::runbook) static WIPE: Entry = RunbookSpec {
 const DEADLINE: Duration = Duration::from_secs(60);
 const SET_ASIDE: &str = "set-aside";
 
-pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refused> {
     let node = target.node;
     let blank = Question::blank(node);
-    let blankness = blank.ask(target.model, target.now);
+    let blankness = blank.evaluate(target.model, target.now);
     let mut checks = Checks::new(target.action);
     checks.make_all([&FRESH, &CAPABILITY, &STRANGER, &DATA], target);
     checks.require(target, Target::is_seen, "so its disk cannot be read")?;
@@ -96,7 +96,7 @@ pub(in crate::runbook) struct OnNothing {
 /// # Errors
 ///
 /// A refusal if its host does not report where its data is.
-pub(in crate::runbook) fn on_nothing(target: Target<'_>) -> Result<OnNothing, Refusal> {
+pub(in crate::runbook) fn on_nothing(target: Target<'_>) -> Result<OnNothing, Refused> {
     let node = target.node;
     let data = disk::data(target.model, node, target.now)
         .map_err(|words| Checks::new(target.action).refused(words))?;

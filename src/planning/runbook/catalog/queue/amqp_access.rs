@@ -32,7 +32,7 @@ pub(in crate::runbook) fn source<'t>(
     target: Target<'_>,
     (vhost, name): (&VhostName, &QueueName),
     checks: &mut Checks<'_>,
-) -> Result<&'t Queue, Refusal> {
+) -> Result<&'t Queue, Refused> {
     let found = known(topology, target.model, vhost, name, target.now);
     let queue = found.map_err(|gap| checks.refused(gap.words()))?;
     if queue.settings.kind == Kind::Quorum && queue.settings.has_single_active_consumer {
@@ -65,14 +65,14 @@ pub(in crate::runbook) fn conversion(Target { model, now, .. }: Target<'_>) -> O
 }
 
 /// Whether all messages of `queue` survive being put back, by the `outcome` of that.
-pub(in crate::runbook) fn takes_copies(queue: &QueueName, outcome: &Outcome) -> Answer {
+pub(in crate::runbook) fn takes_copies(queue: &QueueName, outcome: &Outcome) -> Judgement {
     let instead = "raise that limit, or move the messages to a classic queue and look there";
     let answer = loss::answer(
         outcome.losses(),
         format!("{queue} has room for copies"),
         instead,
     );
-    Answer {
+    Judgement {
         may_pass: false,
         ..answer
     }
@@ -91,7 +91,7 @@ pub(in crate::runbook) fn step(
     deadline: Duration,
     call: MessageCall,
     proof: Question,
-) -> Result<Step, Refusal> {
+) -> Result<Step, Refused> {
     let at = address(target, checks)?;
     let step = target.step(id, title, deadline);
     Ok(step
@@ -104,7 +104,7 @@ pub(in crate::runbook) fn step(
 pub(in crate::runbook) fn address(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<AmqpAddress, Refusal> {
+) -> Result<AmqpAddress, Refused> {
     let Some((port, with_tls)) = target.model.message_port(target.node) else {
         return checks.refuse(
             format!("{} takes AMQP connections only with TLS", target.node),
@@ -163,7 +163,7 @@ pub(in crate::runbook) fn taken(
     row: &QueueRow,
     limit: u64,
     checks: &mut Checks<'_>,
-) -> Result<u64, Refusal> {
+) -> Result<u64, Refused> {
     let queue = &row.name;
     match row.figures().ready {
         None => checks.refuse(
@@ -174,9 +174,9 @@ pub(in crate::runbook) fn taken(
             // The broker counts newly published messages within seconds.
             let refusal = checks.refused(format!("no message is ready in {queue}"));
             let may_pass = true;
-            Err(Refusal {
+            Err(Refused {
                 may_pass,
-                instead: Some(format!(
+                instead: Some(advice!(
                     "{} shows where messages wait, and which are unacknowledged",
                     model.aim.quoted(Rmqtop::Queues)
                 )),

@@ -3,7 +3,6 @@
 
 use super::policy;
 use crate::invocation::api::ApiCall;
-use crate::invocation::quoted;
 use crate::model::client::ConnectionRow;
 use crate::model::list::Page;
 use crate::model::policy::given_name;
@@ -125,7 +124,7 @@ pub(in crate::runbook) fn plan(
     connections: &[Shown],
     user: Option<&Shown>,
     reason: &Shown,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let names = connections.iter().chain(user).map(Shown::raw);
     let mut checks = policy::changing(target, names)?;
     let (answer, rows) = meant(target, connections, user);
@@ -217,7 +216,7 @@ fn meant<'a>(
     target: Target<'a>,
     connections: &[Shown],
     user: Option<&Shown>,
-) -> (Answer, Vec<&'a ConnectionRow>) {
+) -> (Judgement, Vec<&'a ConnectionRow>) {
     let fresh = freshness_limit(SourceKind::Connections);
     let Some(page) = target.model.connections.current(target.now, fresh) else {
         let why = target.model.connections.absence(target.now);
@@ -235,19 +234,24 @@ fn meant<'a>(
         (0, Some(user)) => no(format!(
             "user {user} has no connection that is older than a few seconds"
         ))
-        .instead(format!(
+        .instead(advice!(
             "to keep out a client that reconnects all the time: {}",
-            target
-                .model
-                .aim
-                .run(format!("connection-limit 0 --user {}", quoted(user.raw())))
+            Runbook::ConnectionLimit
+                .command()
+                .word("0")
+                .option("user", user.raw())
+                .run(&target.model.aim)
         )),
         (found, None) if found < connections.len() => {
             let is_gone = |name: &&Shown| !rows.iter().any(|row| row.name == **name);
             let gone = some(connections.iter().filter(is_gone));
             match full_names(target.model, page, connections) {
-                Some(names) => no(format!("not the full name of a connection: {gone}"))
-                    .instead(target.model.aim.run(format!("connection-close {names}"))),
+                Some(names) => no(format!("not the full name of a connection: {gone}")).instead(
+                    Runbook::ConnectionClose
+                        .command()
+                        .words(names)
+                        .run(&target.model.aim),
+                ),
                 None => no(format!(
                     "already closed, or not a connection's name: {gone}"
                 )),
@@ -260,7 +264,7 @@ fn meant<'a>(
 
 /// The arguments for the connections of these addresses or applications, as the lists show them. A run needs full names,
 /// or it would close the new connections of an application when it is resumed.
-fn full_names(model: &Model, page: &Page<ConnectionRow>, given: &[Shown]) -> Option<String> {
+fn full_names(model: &Model, page: &Page<ConnectionRow>, given: &[Shown]) -> Option<Vec<Shown>> {
     let is_alias = |row: &ConnectionRow| {
         let identity = model.identity_of(row);
         let mut aliases = vec![identity.name.to_string(), identity.application.to_string()];
@@ -276,11 +280,8 @@ fn full_names(model: &Model, page: &Page<ConnectionRow>, given: &[Shown]) -> Opt
         .rows
         .iter()
         .filter(|row| is_alias(row) || given.contains(&row.name));
-    let names: Vec<_> = rows
-        .take(MOST)
-        .map(|row| quoted(row.name.as_str()))
-        .collect();
-    page.rows.iter().any(is_alias).then(|| names.join(" "))
+    let names: Vec<_> = rows.take(MOST).map(|row| row.name.clone()).collect();
+    page.rows.iter().any(is_alias).then_some(names)
 }
 
 /// What clients notice, in sentences.

@@ -113,7 +113,7 @@ impl Answers {
 pub(in crate::runbook) fn new_file(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<String, Refusal> {
+) -> Result<String, Refused> {
     match &target.model.new_file {
         Some(Ok(path)) => Ok(path.clone()),
         Some(Err(why)) => checks.refuse(
@@ -128,7 +128,7 @@ pub(in crate::runbook) fn new_file(
 pub(super) fn export_file(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<ExportFile, Refusal> {
+) -> Result<ExportFile, Refused> {
     Ok(ExportFile {
         path: new_file(target, checks)?,
         exported: target.now.wall.to_string(),

@@ -143,7 +143,7 @@ pub(in crate::runbook) fn majority(
     vhost: &VhostName,
     pattern: &Shown,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     still_mirrors(target, vhost)?;
     let mut members = target.model.members();
     members.retain(|node| target.model.is_member(node, target.now) != Some(false));
@@ -151,7 +151,10 @@ pub(in crate::runbook) fn majority(
     if members < 2 {
         return Checks::new(target.action).refuse(
             "a cluster of one member has nowhere to put a mirror",
-            "let another node join first: join NODE",
+            advice!(
+                "let another node join first: {}",
+                Runbook::Join.command().placeholder("NODE")
+            ),
         );
     }
     let copies = copies(members);
@@ -174,7 +177,7 @@ pub(in crate::runbook) fn sync(
     target: Target<'_>,
     vhost: &VhostName,
     queue: &QueueName,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     still_mirrors(target, vhost)?;
     let mut checks = policy::changing(target, [vhost.0.raw(), queue.0.raw()])?;
     let row = mirrored(target, vhost, queue, &mut checks)?;
@@ -236,7 +239,7 @@ fn mirrored<'a>(
     vhost: &VhostName,
     queue: &QueueName,
     checks: &mut Checks<'_>,
-) -> Result<&'a QueueRow, Refusal> {
+) -> Result<&'a QueueRow, Refused> {
     let (rows, gap) = target.model.queue_rows(target.now);
     let Some(row) = rows
         .iter()
@@ -257,13 +260,16 @@ fn mirrored<'a>(
     }
     if row.members.len() <= 1 {
         let reason = format!("{queue} has no mirror");
-        return checks.refuse(reason, "give it some first: mirror-majority");
+        return checks.refuse(
+            reason,
+            advice!("give it some first: {}", Runbook::MirrorMajority.command()),
+        );
     }
     Ok(row)
 }
 
 /// Refuses if the release has no mirrors any more.
-fn still_mirrors(target: Target<'_>, vhost: &VhostName) -> Result<(), Refusal> {
+fn still_mirrors(target: Target<'_>, vhost: &VhostName) -> Result<(), Refused> {
     let Some(reason) = lacks_mirrors(target.model, target.now) else {
         return Ok(());
     };

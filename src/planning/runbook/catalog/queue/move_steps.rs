@@ -65,7 +65,7 @@ impl<'a> Batch<'a> {
             outlet,
         }: Request<'_>,
         consent: Consent,
-    ) -> Result<(Checks<'a>, Self), Refusal> {
+    ) -> Result<(Checks<'a>, Self), Refused> {
         let (mut checks, mut rows) = of_queues(target, vhost, queues)?;
         let is_stream = |row: &&QueueRow| row.queue_type == Some(QueueType::Stream);
         if let Some(row) = rows.iter().find(is_stream).filter(|_| !outlet.removes()) {
@@ -73,11 +73,14 @@ impl<'a> Batch<'a> {
                 "{} is a stream, which can be neither searched nor exported",
                 row.name
             );
-            return checks.refuse(reason, "read it with queue-look --from");
+            return checks.refuse(
+                reason,
+                advice!("read it with {} --from", Runbook::QueueLook.named()),
+            );
         }
         checks.found(
             &QUEUE_PURGEABLE,
-            Answer::gravest(rows.iter().map(purgeable)),
+            Judgement::gravest(rows.iter().map(purgeable)),
         );
         checks.verdict()?;
         let is_empty = |row: &QueueRow| row.figures().ready == Some(0);
@@ -139,7 +142,7 @@ impl<'a> Batch<'a> {
         checks: &mut Checks<'_>,
         (queue, count): (&'a Queue, u64),
         consent: Consent,
-    ) -> Result<Part<'a>, Refusal> {
+    ) -> Result<Part<'a>, Refused> {
         let count = if self.only.is_empty() {
             count
         } else {
@@ -154,7 +157,10 @@ impl<'a> Batch<'a> {
         if holds.is_some_and(|it| it.messages == 0) {
             return checks.refuse(
                 format!("{name} writes each message that is put back to disk again, and a member has no room for that"),
-                "free disk space first, or take all messages out: queue-export --remove",
+                advice!(
+                    "free disk space first, or take all messages out: {}",
+                    Runbook::QueueExport.command().flag("remove")
+                ),
             );
         }
         if let Some(holds) = holds.filter(|it| !self.is_search() && it.messages < count) {
@@ -181,7 +187,7 @@ impl<'a> Batch<'a> {
             loss::weigh(
                 checks,
                 &QUEUE_TAKES_COPIES,
-                Answer::gravest(answers),
+                Judgement::gravest(answers),
                 consent,
             );
         }
@@ -275,7 +281,7 @@ impl<'a> Batch<'a> {
         to: &Destination,
         (scope, accepted): (Option<&Subject>, &Vec<QueueName>),
         mut describe: impl FnMut(&MessageMove) -> (String, Question),
-    ) -> Result<Vec<Step>, Refusal> {
+    ) -> Result<Vec<Step>, Refused> {
         let step = |(place, part): (usize, &Part<'_>)| {
             let row = &part.queue.row;
             let call = MessageMove {
@@ -306,7 +312,7 @@ impl<'a> Batch<'a> {
         &self,
         checks: &mut Checks<'_>,
         verb: &str,
-    ) -> Result<Vec<Step>, Refusal> {
+    ) -> Result<Vec<Step>, Refused> {
         self.steps(
             checks,
             verb,

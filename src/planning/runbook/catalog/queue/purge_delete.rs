@@ -124,26 +124,29 @@ fn is_stream(asked: Asked<'_>) -> Option<String> {
     let rows = queues
         .iter()
         .map(|queue| there(asked.model, vhost, queue, asked.now).1);
-    let answer = Answer::gravest(rows.flatten().map(|row| purgeable(&row)));
+    let answer = Judgement::gravest(rows.flatten().map(|row| purgeable(&row)));
     (!answer.holds()).then(|| answer.words())
 }
 
 /// Whether the queue can be purged.
-pub(in crate::runbook) fn purgeable(row: &QueueRow) -> Answer {
+pub(in crate::runbook) fn purgeable(row: &QueueRow) -> Judgement {
     let name = &row.name;
     if row.queue_type == Some(QueueType::Stream) {
         no(format!(
             "{name} is a stream, which cannot be purged: its retention settings drop the oldest \
              messages"
         ))
-        .instead("set max-age or max-length-bytes for it: policy-set NAME")
+        .instead(advice!(
+            "set max-age or max-length-bytes for it: {}",
+            Runbook::PolicySet.command().placeholder("NAME")
+        ))
     } else {
         yes(format!("{name} is no stream"))
     }
 }
 
 /// The conditions on which a queue can be deleted.
-type Judged = (&'static Check, Condition, fn(&QueueRow) -> Answer);
+type Judged = (&'static Check, Condition, fn(&QueueRow) -> Judgement);
 const CONDITIONS: [Judged; 2] = [
     (&QUEUE_EMPTY, Condition::IfEmpty, holds_none),
     (&QUEUE_UNUSED, Condition::IfUnused, has_no_consumer),
@@ -182,7 +185,7 @@ pub(in crate::runbook) fn purge(
     target: Target<'_>,
     vhost: &VhostName,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
     let mut plan = if target.action.options().needs_amqp() {
         saving_removal::purge(target, (vhost, &queues), consent)
@@ -197,10 +200,10 @@ fn purge_whole(
     target: Target<'_>,
     vhost: &VhostName,
     queues: &[QueueName],
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     let answers = rows.iter().map(purgeable);
-    checks.found(&QUEUE_PURGEABLE, Answer::gravest(answers));
+    checks.found(&QUEUE_PURGEABLE, Judgement::gravest(answers));
     let series = target.model.series(target.now);
     let blast = purge_effects(vhost, &rows, series);
     let step = |(place, row): (usize, &QueueRow)| {
@@ -279,12 +282,12 @@ pub(in crate::runbook) fn delete(
     vhost: &VhostName,
     only: &[Condition],
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
     let mut plan = if target.action.options().needs_amqp() {
         saving_removal::delete(target, (vhost, &queues), only, consent)
     } else {
-        delete_whole(target, vhost, &queues, only, consent).map_err(|refusal| Refusal {
+        delete_whole(target, vhost, &queues, only, consent).map_err(|refusal| Refused {
             may_pass: refusal.may_pass
                 || only.contains(&Condition::IfEmpty) && may_be_emptied(target, vhost, &queues),
             ..refusal
@@ -321,7 +324,7 @@ fn delete_whole(
     queues: &[QueueName],
     only: &[Condition],
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     check_conditions(&rows, only, &mut checks)?;
     let is_quorum = |row: &QueueRow| row.queue_type == Some(QueueType::Quorum);
@@ -381,10 +384,10 @@ fn check_conditions(
     rows: &[QueueRow],
     only: &[Condition],
     checks: &mut Checks<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     for (check, condition, judge) in CONDITIONS {
         let answer = if only.contains(&condition) {
-            Answer::gravest(rows.iter().map(judge))
+            Judgement::gravest(rows.iter().map(judge))
         } else {
             not_asked()
         };
@@ -430,17 +433,17 @@ pub(in crate::runbook) fn of_queues<'a>(
     target: Target<'a>,
     vhost: &VhostName,
     queues: &[QueueName],
-) -> Result<(Checks<'a>, Vec<QueueRow>), Refusal> {
+) -> Result<(Checks<'a>, Vec<QueueRow>), Refused> {
     let names = queues.iter().map(|queue| queue.0.raw());
     let mut checks = policy::changing(target, names.chain([vhost.0.raw()]))?;
     let found = queues.iter();
     let found = found.map(|queue| there(target.model, vhost, queue, target.now));
-    let (answers, rows): (Vec<Answer>, Vec<Option<QueueRow>>) = found.unzip();
-    checks.found(&QUEUE_THERE, Answer::gravest(answers));
+    let (answers, rows): (Vec<Judgement>, Vec<Option<QueueRow>>) = found.unzip();
+    checks.found(&QUEUE_THERE, Judgement::gravest(answers));
     checks.verdict()?;
     let rows: Vec<QueueRow> = rows.into_iter().flatten().collect();
-    checks.found(&QUEUE_FREE, Answer::gravest(rows.iter().map(free)));
-    checks.found(&QUEUE_SERVED, Answer::gravest(rows.iter().map(served)));
+    checks.found(&QUEUE_FREE, Judgement::gravest(rows.iter().map(free)));
+    checks.found(&QUEUE_SERVED, Judgement::gravest(rows.iter().map(served)));
     Ok((checks, rows))
 }
 

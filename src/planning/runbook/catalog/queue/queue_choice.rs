@@ -120,7 +120,7 @@ pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
 pub(super) fn queues(
     target: Target<'_>,
     vhost: &VhostName,
-) -> Result<(Vec<QueueName>, Option<Effect>), Refusal> {
+) -> Result<(Vec<QueueName>, Option<Effect>), Refused> {
     let (options, mut checks) = (target.action.options(), Checks::new(target.action));
     let Some(pattern) = &options.pattern else {
         return Ok((target.action.source_queues().to_vec(), None));
@@ -165,7 +165,7 @@ pub(super) fn batch<'a>(
     topology: &'a Topology,
     (vhost, queues): (&VhostName, &[QueueName]),
     consent: Consent,
-) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refusal> {
+) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refused> {
     let options = target.action.options();
     let file = options
         .save

@@ -93,7 +93,7 @@ fn chosen(
     summary: &ExportSummary,
     from: Option<&QueueName>,
     checks: &mut Checks<'_>,
-) -> Result<Exported, Refusal> {
+) -> Result<Exported, Refused> {
     let names: Vec<&QueueName> = summary.queues.keys().flatten().collect();
     let instead = || format!("choose with --from: it has those of {}", some(&names));
     if let Some(from) = from {
@@ -123,7 +123,7 @@ fn require_size(
     model: &Model,
     exported: &Exported,
     checks: &mut Checks<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     match exported.largest.zip(model.max_message_size()) {
         Some((largest, most)) if largest.bytes > most => checks.refuse(
             format!(
@@ -142,7 +142,7 @@ fn weigh(
     (receiver, topology, to): (&TargetQueue<'_>, &Topology, &QueueName),
     exported: &Exported,
     consent: Consent,
-) -> Result<Outcome, Refusal> {
+) -> Result<Outcome, Refused> {
     let load = |messages, bytes| Load {
         messages: Some(messages),
         bytes: Some(bytes),
@@ -198,7 +198,7 @@ pub(in crate::runbook) fn plan(
     (vhost, to): (&VhostName, &QueueName),
     (from, create): (Option<&QueueName>, Option<&Shown>),
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Target { model, now, .. } = target;
     let mut checks = policy::changing(target, [vhost.0.raw(), to.0.raw()])?;
     let summary = match &model.message_file {

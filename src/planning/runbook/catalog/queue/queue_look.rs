@@ -83,7 +83,7 @@ pub(in crate::runbook) fn plan(
     limit: u64,
     from: Start,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (queues, options) = (target.action.source_queues(), target.action.options());
     let name = queues
         .first()
@@ -125,7 +125,7 @@ fn search(
     (vhost, name): (&VhostName, &QueueName),
     (filter, limit): (&str, u64),
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let topology = target.model.topology(vhost, [name], target.now);
     let request = Request {
         vhost,

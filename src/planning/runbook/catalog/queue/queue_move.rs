@@ -102,7 +102,7 @@ pub(in crate::runbook) fn plan(
     to: &QueueName,
     which: &Selection,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (from, options) = (target.action.source_queues(), target.action.options());
     let sources = target.model.topology(vhost, from, target.now);
     let request = Request {

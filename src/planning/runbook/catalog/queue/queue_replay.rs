@@ -103,7 +103,7 @@ pub(in crate::runbook) fn plan(
     into: ReplayInto,
     which: &Selection,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (queues, options) = (target.action.source_queues(), target.action.options());
     let (topology, filter) = (
         target.model.topology(vhost, queues, target.now),
@@ -175,7 +175,7 @@ impl Replay<'_> {
     }
 
     /// Refuses if the letters do not fit wherever they died; warns if that depends on where they did.
-    fn room(&self, batch: &Batch<'_>, outcomes: &[Outcome]) -> Answer {
+    fn room(&self, batch: &Batch<'_>, outcomes: &[Outcome]) -> Judgement {
         let fits = |outcome: &Outcome| outcome.misfits().next().is_none();
         let misfits = || outcomes.iter().flat_map(Outcome::misfits);
         let names = some(self.origins.iter().map(|it| it.name()));

@@ -14,6 +14,7 @@ use crate::model::replicas::{ALIVE, FolderState, ReplicaChoice, ReplicaGroup, Re
 use crate::model::replicas::{ReplicaState, Reserve};
 use crate::runbook::judge::replicas as judge;
 use crate::runbook::prelude::*;
+use crate::runbook::repairs;
 use crate::runbook::{names, rotation};
 use by_hand::{place, salvage, shrink_by_hand};
 
@@ -95,7 +96,7 @@ pub(in crate::runbook) fn plan(
     node: &NodeName,
     queues: &[QueueName],
     vhost: Option<&VhostName>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Asked { model, now, .. } = asked;
     let mut checks = Checks::new(asked.action);
     let alone = asked.at(node)?;
@@ -143,14 +144,14 @@ fn choose(
     target: Target<'_>,
     queues: &[QueueName],
     vhost: Option<&VhostName>,
-) -> Result<ReplicaChoice, Refusal> {
+) -> Result<ReplicaChoice, Refused> {
     let node = target.node;
     let answers = |it: Target<'_>| it.is_seen() && it.state != NodeState::Hung;
     checks.require(target, answers, "so its files cannot be replaced")?;
     checks.refuse_blank(target)?;
     if target.is_outside() {
         let reason = format!("{node} is not a member of the cluster");
-        return checks.refuse(reason, target.model.aim.run(format!("rejoin {node}")));
+        return checks.refuse(reason, Runbook::Rejoin.on(node).run(&target.model.aim));
     }
     if !target.is_running() {
         if queues.is_empty() && vhost.is_none() {
@@ -160,22 +161,22 @@ fn choose(
             format!(
                 "{node} does not run, and its replicas share one WAL: all are replaced, or none"
             ),
-            format!(
+            advice!(
                 "name no queue and no virtual host: {}",
-                target.model.aim.run(format!("replica-repair {node}"))
+                Runbook::ReplicaRepair.on(node).run(&target.model.aim)
             ),
         );
     }
     if target.draining() {
         let reason = format!("{node} is in maintenance mode, which stops its replicas");
-        return checks.refuse(reason, target.model.aim.run(format!("revive {node}")));
+        return checks.refuse(reason, Runbook::Revive.on(node).run(&target.model.aim));
     }
     if queues.iter().map(|it| it.0.raw().len() + 4).sum::<usize>() > MOST_NAME_BYTES {
         return checks.refuse(
             format!("{} queues are too many to name in one run", queues.len()),
-            format!(
+            advice!(
                 "name fewer, or none for all damaged ones: {}",
-                target.model.aim.run(format!("replica-repair {node}"))
+                Runbook::ReplicaRepair.on(node).run(&target.model.aim)
             ),
         );
     }
@@ -188,14 +189,18 @@ fn choose(
 }
 
 /// Whether new replicas will let the member boot.
-fn blame(target: Target<'_>) -> Answer {
+fn blame(target: Target<'_>) -> Judgement {
     let startup = target
         .model
         .start_of(target.host, Program::Broker, target.now);
     let node = target.node;
     match startup.diagnosis() {
         Some(it) if it.repair == Cure::ReplaceReplicas => yes(it.sentence),
-        Some(it) => no(format!("{}; instead: {}", it.sentence, startup.advice(&it))),
+        Some(it) => no(format!(
+            "{}; instead: {}",
+            it.sentence,
+            repairs::of_start(startup, &it).words()
+        )),
         None => no(format!(
             "no failed boot is known: {} may be enough",
             target.model.aim.run(format!("start-node {node}"))
@@ -210,7 +215,7 @@ impl<'a> Repair<'a> {
     }
 
     /// Refuses a named queue that has no replica on the member.
-    fn refuse_strangers(&self, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+    fn refuse_strangers(&self, checks: &mut Checks<'_>) -> Result<(), Refused> {
         let ReplicaChoice::Named(vhost, queues) = &self.choice else {
             return Ok(());
         };
@@ -225,7 +230,7 @@ impl<'a> Repair<'a> {
             let reason = format!("{queue} has no replica on {node}");
             return checks.refuse(
                 reason,
-                format!("add one: {}", model.aim.run(format!("quorum-grow {node}"))),
+                advice!("add one: {}", Runbook::QuorumGrow.on(node).run(&model.aim)),
             );
         }
         let mut rows = model.queue_rows(self.target.now).0.iter();
@@ -239,7 +244,7 @@ impl<'a> Repair<'a> {
     }
 
     /// The check of the other replicas. Damaged ones that cannot be replaced do not hold up the rest.
-    fn majority(&self) -> Answer {
+    fn majority(&self) -> Judgement {
         let node = self.target.node;
         let answer = judge::spare(self.report, node, &self.choice);
         let with = |reserve| self.groups().find(|it| it.reserve(node) == reserve);
@@ -265,42 +270,44 @@ impl<'a> Repair<'a> {
     }
 
     /// What gives these queues a majority without the target.
-    fn for_minority(&self, group: &ReplicaGroup) -> String {
+    fn for_minority(&self, group: &ReplicaGroup) -> Advice {
         let Target {
             model, node, now, ..
         } = self.target;
         let rescue = match group.others(node, ALIVE).next() {
-            Some(survivor) => model.rescue_on(survivor, node, now),
-            None => {
-                "keep every member's files, and restore a data directory from a backup".to_owned()
-            }
+            Some(survivor) => repairs::of_lost_majority(model, survivor, node, now),
+            None => "keep every member's files, and restore a data directory from a backup".into(),
         };
         let mut others = group.replicas.keys().filter(|it| *it != node);
         if let Some(away) = others.find(|it| !model.hosts_replicas(it, now)) {
             let first = match Asked::from(self.target).at(away) {
                 Ok(it) if it.is_running() && it.draining() => {
-                    model.aim.run(format!("revive {away}"))
+                    Runbook::Revive.on(away).run(&model.aim)
                 }
-                Ok(it) if !it.is_running() => it.first(),
-                Ok(_) | Err(_) => format!("see {}", model.aim.quoted(Rmqtop::Check)),
+                Ok(it) if !it.is_running() => it.first().into(),
+                Ok(_) | Err(_) => advice!("see {}", model.aim.quoted(Rmqtop::Check)),
             };
-            return format!("bring {away} back ({first}). If it cannot return: {rescue}");
+            return advice!(
+                "bring {away} back ({}). If it cannot return: {}",
+                first,
+                rescue
+            );
         }
         if group.replicas.get(node) != Some(&ReplicaState::Current) {
             return rescue;
         }
         let mut others = group.replicas.keys();
         match others.find(|it| group.is_damaged_on(it)) {
-            Some(other) => format!(
+            Some(other) => advice!(
                 "repair {other} first: {}",
-                model.aim.run(format!("replica-repair {other}"))
+                Runbook::ReplicaRepair.on(other).run(&model.aim)
             ),
             None => judge::strengthen(model, node, now),
         }
     }
 
     /// The check of the member's folder, and the folder if it has to move.
-    fn folder(&self) -> (Answer, Option<&'a DataPath>) {
+    fn folder(&self) -> (Judgement, Option<&'a DataPath>) {
         let Target {
             model, node, now, ..
         } = self.target;
@@ -310,14 +317,14 @@ impl<'a> Repair<'a> {
             .host
             .services
             .ordering(&self.target.service(), "stop");
-        let by_hand = format!(
+        let by_hand = advice!(
             "on {host}, run {stop}; {}; on {host}, move the contents of {dir} aside, and the \
              *.wal of its wal_data_dir if it has one; then {} and {}",
             shrink_by_hand(self.target),
-            model.aim.run(format!("start-node {node}")),
-            model.aim.run(format!("quorum-grow {node}"))
+            Runbook::StartNode.on(node).run(&model.aim),
+            Runbook::QuorumGrow.on(node).run(&model.aim)
         );
-        let refused = |answer: Answer| (answer.instead(by_hand.clone()), None);
+        let refused = |answer: Judgement| (answer.instead(by_hand.clone()), None);
         if let Some(container) = &self.target.host.services.containers.broker {
             return refused(no(format!(
                 "the replicas are in a volume of the container {container}"
@@ -330,9 +337,9 @@ impl<'a> Repair<'a> {
         match (folder.state, &folder.dir) {
             (FolderState::NoData, _) => {
                 let answer = no(format!("{host} has no data directory of {node}"));
-                let instead = format!(
+                let instead = advice!(
                     "mount its volume; if the data is lost: {}",
-                    model.aim.run(format!("rejoin {node}"))
+                    Runbook::Rejoin.on(node).run(&model.aim)
                 );
                 (answer.instead(instead), None)
             }

@@ -54,7 +54,7 @@ const GROW_DEADLINE: Duration = Duration::from_secs(600);
 const SHRINK_DEADLINE: Duration = Duration::from_secs(300);
 const REBALANCE_DEADLINE: Duration = Duration::from_secs(300);
 
-pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Draft, Refused> {
     let node = target.node;
     let mut checks = placing(target);
     checks.require(
@@ -65,7 +65,7 @@ pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Draft, Refusal> {
     if target.is_outside() {
         return checks.refuse(
             format!("{node} is not a member of the cluster"),
-            format!("join it first: join {node}"),
+            advice!("join it first: {}", Runbook::Join.on(node)),
         );
     }
     let mut blast = vec![Effect::change(format!(
@@ -148,7 +148,7 @@ pub(in crate::runbook) fn shrink_streams(target: Target<'_>) -> Step {
     .proved_by([Question::streams_shrunk(node, by)])
 }
 
-pub(in crate::runbook) fn shrink(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn shrink(target: Target<'_>) -> Result<Draft, Refused> {
     let node = target.node;
     let mut checks = placing(target);
     checks.make(&REPLICAS, target);
@@ -171,7 +171,7 @@ pub(in crate::runbook) fn shrink_off(target: Target<'_>, off: &NodeName) -> Step
 }
 
 /// The target is the member that runs the command.
-pub(in crate::runbook) fn rebalance(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn rebalance(target: Target<'_>) -> Result<Draft, Refused> {
     let blast = vec![Effect::interruption(
         "queues whose leader moves do not answer during the election",
     )];

@@ -16,7 +16,7 @@ pub(super) fn purge(
     target: Target<'_>,
     (vhost, queues): (&VhostName, &[QueueName]),
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let topology = target.model.topology(vhost, queues, target.now);
     let (mut checks, batch, file) = batch(target, &topology, (vhost, queues), consent)?;
     let steps = batch.own_steps(&mut checks, "purge")?;
@@ -40,7 +40,7 @@ pub(super) fn purge(
 }
 
 /// Only ready messages can be saved.
-fn has_only_ready(row: &QueueRow) -> Answer {
+fn has_only_ready(row: &QueueRow) -> Judgement {
     let (name, figures) = (&row.name, row.figures());
     match figures.unacknowledged.zip(Contents(figures).withheld()) {
         Some((0, 0)) => has_no_consumer(row),
@@ -57,7 +57,7 @@ fn delete_steps(
     target: Target<'_>,
     checks: &mut Checks<'_>,
     (vhost, queues): (&VhostName, &[QueueName]),
-) -> Result<Vec<Step>, Refusal> {
+) -> Result<Vec<Step>, Refused> {
     let step = |(place, queue): (usize, &QueueName)| {
         let call = MessageCall::Delete(CheckedDelete {
             vhost: vhost.clone(),
@@ -78,14 +78,14 @@ pub(super) fn delete(
     (vhost, queues): (&VhostName, &[QueueName]),
     only: &[Condition],
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let topology = target.model.topology(vhost, queues, target.now);
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     let (mut steps, mut effects, mut closing) = (Vec::new(), Vec::new(), Vec::new());
     if rows.iter().all(|it| it.figures().ready == Some(0)) {
         checks.found(
             &QUEUE_PURGEABLE,
-            Answer::gravest(rows.iter().map(purgeable)),
+            Judgement::gravest(rows.iter().map(purgeable)),
         );
         effects.push(Effect::change("no message is ready, so no file is written"));
     } else {
@@ -105,10 +105,13 @@ pub(super) fn delete(
     }
     checks.found(
         &QUEUE_UNUSED,
-        Answer::gravest(rows.iter().map(has_only_ready)),
+        Judgement::gravest(rows.iter().map(has_only_ready)),
     );
     if only.contains(&Condition::IfEmpty) {
-        checks.found(&QUEUE_EMPTY, Answer::gravest(rows.iter().map(holds_none)));
+        checks.found(
+            &QUEUE_EMPTY,
+            Judgement::gravest(rows.iter().map(holds_none)),
+        );
     }
     steps.extend(delete_steps(target, &mut checks, (vhost, queues))?);
     effects.push(Effect::loss(format!(

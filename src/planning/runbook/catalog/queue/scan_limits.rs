@@ -151,10 +151,14 @@ pub(super) fn losses(queue: &Queue, holds: Holding, wanted: u64) -> Vec<Share> {
 }
 
 /// Whether the messages survive being held.
-pub(super) fn survives_holding(queue: &Queue, holds: Holding, wanted: u64) -> Answer {
+pub(super) fn survives_holding(queue: &Queue, holds: Holding, wanted: u64) -> Judgement {
     let (name, losses) = (queue.name(), losses(queue, holds, wanted));
-    let instead = "take only a few, with queue-look, or take all out: queue-export --remove";
-    Answer {
+    let instead = advice!(
+        "take only a few, with {}, or take all out: {}",
+        Runbook::QueueLook.named(),
+        Runbook::QueueExport.command().flag("remove")
+    );
+    Judgement {
         may_pass: false,
         ..loss::answer(
             &losses,
@@ -165,13 +169,16 @@ pub(super) fn survives_holding(queue: &Queue, holds: Holding, wanted: u64) -> An
 }
 
 /// A message is replaced by a copy before its last delivery ends, but a kill may come first.
-pub(super) fn survives_kills(queue: &Queue) -> Answer {
+pub(super) fn survives_kills(queue: &Queue) -> Judgement {
     let (name, settings) = (queue.name(), &queue.settings);
     match settings.delivery_limit {
         Some(limit @ ..=1) if settings.dead_letter.is_none() => no(format!(
             "{name} has the delivery limit {limit}, so messages may be dropped if the scan is killed"
         ))
-        .instead("raise its delivery-limit first, or take all its messages: queue-export --remove"),
+        .instead(advice!(
+            "raise its delivery-limit first, or take all its messages: {}",
+            Runbook::QueueExport.command().flag("remove")
+        )),
         _ => yes(format!("the messages of {name} have deliveries left")),
     }
 }

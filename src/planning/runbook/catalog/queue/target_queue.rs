@@ -51,7 +51,7 @@ impl<'a> TargetQueue<'a> {
         topology: &mut Topology,
         (vhost, name): (&'a VhostName, &'a QueueName),
         create: Option<QueueType>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Refused> {
         let is_absent = matches!(model.queue_at(vhost, name, now), Err(NoQueue::Absent));
         let mut queue = Self {
             vhost,
@@ -78,7 +78,7 @@ impl<'a> TargetQueue<'a> {
             let (mut answer, row) = there(model, vhost, name, now);
             answer.instead = answer.instead.map(|it| {
                 if is_absent {
-                    format!("{it}; --create declares it")
+                    advice!("{}; --create declares it", it)
                 } else {
                     it
                 }
@@ -97,7 +97,7 @@ impl<'a> TargetQueue<'a> {
         topology: &Topology,
         (load, instead): (Load, String),
         consent: Consent,
-    ) -> Result<Outcome, Refusal> {
+    ) -> Result<Outcome, Refused> {
         let outcome = topology.move_into(self.queue(checks, topology)?, load);
         self.judge(checks, &outcome, instead, consent);
         Ok(outcome)
@@ -107,7 +107,7 @@ impl<'a> TargetQueue<'a> {
         &self,
         checks: &mut Checks<'_>,
         topology: &'t Topology,
-    ) -> Result<&'t Queue, Refusal> {
+    ) -> Result<&'t Queue, Refused> {
         let queue = topology.queue(self.name);
         queue.ok_or_else(|| checks.refused(format!("{} is not known", self.name)))
     }
@@ -165,7 +165,7 @@ impl<'a> TargetQueue<'a> {
         &self,
         target: Target<'_>,
         checks: &mut Checks<'_>,
-    ) -> Result<Option<Step>, Refusal> {
+    ) -> Result<Option<Step>, Refused> {
         let Some(new) = self.new.clone() else {
             return Ok(None);
         };

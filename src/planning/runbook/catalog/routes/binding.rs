@@ -5,7 +5,6 @@ use super::{
     ARGUMENTS, DEADLINE, EXCHANGE, KEY, Site, WITH_ROUTES, complete_exchange, complete_queue,
     known_exchanges,
 };
-use crate::action::Runbook;
 use crate::invocation::api::encoded;
 use crate::model::fate::route_change::Edit;
 use crate::model::fate::route_trace::{exchange_called, exchange_label};
@@ -177,7 +176,7 @@ fn identity(binding: &BindingRow) -> Value {
     json!({ "routing_key": binding.key, "arguments": binding.arguments })
 }
 
-fn requested(target: Target<'_>) -> Result<(Site<'_>, BindingRow), Refusal> {
+fn requested(target: Target<'_>) -> Result<(Site<'_>, BindingRow), Refused> {
     let args: BindingArgs = target.action.read()?;
     let source = exchange_called(&args.exchange);
     let to = args.destination();
@@ -283,7 +282,7 @@ pub(super) fn doubt(kind: &str, binding: &BindingRow) -> Option<&'static str> {
     })
 }
 
-pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let (mut site, binding) = requested(target)?;
     let kind = site.exchange(&binding.source)?.kind.as_str();
     let these = messages(kind, &binding);
@@ -319,7 +318,7 @@ fn way_back(site: &Site<'_>, edits: &[Edit]) -> Option<Action> {
 }
 
 /// The binding that is meant. Its arguments may be left out if no other has its key.
-fn existing<'a>(site: &mut Site<'a>, wanted: &BindingRow) -> Result<&'a BindingRow, Refusal> {
+fn existing<'a>(site: &mut Site<'a>, wanted: &BindingRow) -> Result<&'a BindingRow, Refused> {
     let between: Vec<&BindingRow> = site
         .report
         .bindings
@@ -353,7 +352,7 @@ fn existing<'a>(site: &mut Site<'a>, wanted: &BindingRow) -> Result<&'a BindingR
     }
 }
 
-pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let (mut site, wanted) = requested(target)?;
     let binding = existing(&mut site, &wanted)?;
     let steps = vec![unbind_step(&mut site, binding)?];
@@ -376,7 +375,7 @@ pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result
     ))
 }
 
-pub(super) fn unbind_step(site: &mut Site<'_>, binding: &BindingRow) -> Result<Step, Refusal> {
+pub(super) fn unbind_step(site: &mut Site<'_>, binding: &BindingRow) -> Result<Step, Refused> {
     let rows = looked_up(
         site.target,
         &listed(&site.vhost, &binding.source, &binding.to),

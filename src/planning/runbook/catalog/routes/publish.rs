@@ -252,7 +252,7 @@ fn effects(site: &Site<'_>, trace: &Trace, length: u64) -> Vec<Effect> {
     effects
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let model = target.model;
     let args: PublishArgs = target.action.read()?;
     let mut site = Site::of(target, &[])?;
@@ -329,7 +329,7 @@ pub(super) fn exists(vhost: &VhostName, exchange: &Shown) -> Question {
 }
 
 /// The route of a message that the broker would take, and that a queue may get.
-fn deliverable(site: &mut Site<'_>, envelope: &Envelope) -> Result<Trace, Refusal> {
+fn deliverable(site: &mut Site<'_>, envelope: &Envelope) -> Result<Trace, Refused> {
     let Target { model, now, .. } = site.target;
     let label = exchange_label(&envelope.exchange);
     if site.exchange(&envelope.exchange)?.is_internal {

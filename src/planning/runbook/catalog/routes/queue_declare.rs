@@ -1,7 +1,6 @@
 //! `queue-declare`, and what `queue-redeclare` shares with it.
 
 use super::{ARGUMENTS, DEADLINE, Site, WITH_ROUTES};
-use crate::action::Runbook;
 use crate::model::definitions::{Part, check_declaration, is_queue_argument};
 use crate::model::fate::route_change::{Alteration, Edit, QueueDeclaration};
 use crate::model::fate::settings::Kind;
@@ -60,7 +59,7 @@ pub(in crate::runbook::catalog) fn validate(
     site: &mut Site<'_>,
     arguments: &Keys,
     new: &Keys,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let version = site.target.model.capability(site.target.now).version;
     let known: Vec<String> = KEYS
         .iter()
@@ -185,7 +184,7 @@ pub(in crate::runbook::catalog) fn type_name(kind: Kind) -> &'static str {
     }
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let DeclareArgs { queue: name, kind } = target.action.read()?;
     let model = target.model;
     let mut site = Site::of(target, &[name.0.raw()])?;
@@ -243,7 +242,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<D
         .undone_with(undo))
 }
 
-fn existing(mut site: Site<'_>, present: &Queue, arguments: &Keys) -> Result<Draft, Refusal> {
+fn existing(mut site: Site<'_>, present: &Queue, arguments: &Keys) -> Result<Draft, Refused> {
     let (name, kind, own) = (
         present.name(),
         type_name(present.settings.kind),
@@ -281,11 +280,17 @@ fn existing(mut site: Site<'_>, present: &Queue, arguments: &Keys) -> Result<Dra
         "a"
     };
     let instead = if !flags.is_empty() {
-        "use another name, or delete it first"
+        "use another name, or delete it first".into()
     } else if has_type {
-        "queue-redeclare changes its arguments, and a policy most of their effects"
+        advice!(
+            "{} changes its arguments, and a policy most of their effects",
+            Runbook::QueueRedeclare.named()
+        )
     } else {
-        "quorum-migrate turns a classic queue into a quorum queue"
+        advice!(
+            "{} turns a classic queue into a quorum queue",
+            Runbook::QuorumMigrate.named()
+        )
     };
     site.checks.refuse(
         format!("{name} exists as {article} {flags}{kind} queue with {has}"),

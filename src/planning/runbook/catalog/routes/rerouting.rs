@@ -20,7 +20,7 @@ const NAMED: usize = 5;
 pub(in crate::runbook) struct Outlook {
     pub(in crate::runbook) effects: Vec<Effect>,
     /// Why the change needs `--accept-loss`.
-    pub(in crate::runbook) objections: Vec<Answer>,
+    pub(in crate::runbook) objections: Vec<Judgement>,
     pub(in crate::runbook) rests_on_statistics: bool,
 }
 
@@ -78,8 +78,10 @@ impl Outlook {
             ))
         }));
         if found.outcome.losses().next().is_some() {
-            let instead =
-                "let its consumers empty that queue first, or move its messages with queue-move";
+            let instead = advice!(
+                "let its consumers empty that queue first, or move its messages with {}",
+                Runbook::QueueMove.named()
+            );
             outlook
                 .objections
                 .push(loss::answer(found.outcome.losses(), String::new(), instead));
@@ -124,7 +126,7 @@ impl Outlook {
         mut effects: Vec<Effect>,
         steps: Vec<Step>,
         consent: Consent,
-    ) -> Result<Draft, Refusal> {
+    ) -> Result<Draft, Refused> {
         if self.objections.is_empty() {
             self.objections
                 .push(yes("no waiting message is dropped, as last counted"));
@@ -132,7 +134,7 @@ impl Outlook {
         loss::weigh(
             checks,
             &NO_SIDE_LOSS,
-            Answer::gravest(self.objections),
+            Judgement::gravest(self.objections),
             consent,
         );
         effects.extend(self.effects);
@@ -151,7 +153,7 @@ pub(in crate::runbook) fn deletion(
     effects: Vec<Effect>,
     steps: Vec<Step>,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let edits: Vec<Edit> = queues.iter().cloned().map(Edit::DeleteQueue).collect();
     // A queue that keeps the others from being listed must still be deletable.
     let outlook = Outlook::new(target, vhost, Alteration::Edits(&edits)).unwrap_or_else(|| Outlook {

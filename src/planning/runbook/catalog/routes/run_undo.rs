@@ -145,7 +145,7 @@ fn headline(vhost: &VhostName, edits: &[Edit]) -> Effect {
     })
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let UndoArguments { mut edits, .. } = target.action.read()?;
     if edits.is_empty() {
         return Checks::new(target.action).refuse(

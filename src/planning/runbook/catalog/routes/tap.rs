@@ -115,14 +115,14 @@ fn start(text: &str, now: Timestamp) -> Result<StreamStart, String> {
         })
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refused> {
     let args: TapArgs = target.action.read()?;
     let planned = target.now.wall;
     let source = args.source();
     if source.name().is_empty() {
         return Checks::new(target.action).refuse(
             "the default exchange takes no bindings, so it cannot be tapped",
-            "queue-look shows what waits in a queue",
+            advice!("{} shows what waits in a queue", Runbook::QueueLook.named()),
         );
     }
     let (name, mut site) = (source.name(), Site::of(target, &[source.name().raw()])?);
@@ -184,7 +184,7 @@ fn feed(
     args: &TapArgs,
     source: &Bound,
     kind: Option<Kind>,
-) -> Result<(Feed, Vec<Effect>), Refusal> {
+) -> Result<(Feed, Vec<Effect>), Refused> {
     let from = args
         .from
         .as_deref()
@@ -205,7 +205,7 @@ fn feed(
 }
 
 /// Makes a member with a replica the target, because no other serves a stream. Returns any doubt that remains.
-fn choose_replica(site: &mut Site<'_>, stream: &QueueName) -> Result<Option<Effect>, Refusal> {
+fn choose_replica(site: &mut Site<'_>, stream: &QueueName) -> Result<Option<Effect>, Refused> {
     let target = site.target;
     let Some(facts) = amqp_access::placement(target.model, &site.vhost, stream) else {
         return Ok(None);

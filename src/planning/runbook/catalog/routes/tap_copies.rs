@@ -2,7 +2,6 @@
 //! other could make a message routable, which would then be neither returned nor sent to the alternate exchange.
 
 use super::Site;
-use crate::action::Runbook;
 use crate::invocation::live::{Copies, Feed, TAP, TAP_BYTES, TAP_MESSAGES};
 use crate::model::definitions::digest;
 use crate::model::fate::route_change::{topic_matches, topics_overlap};
@@ -188,7 +187,7 @@ fn choose(
 }
 
 /// The settings that policies give the tap's queue, unless they would let it affect others.
-fn settings(site: &mut Site<'_>, name: &QueueName) -> Result<Settings, Refusal> {
+fn settings(site: &mut Site<'_>, name: &QueueName) -> Result<Settings, Refused> {
     let Target { model, now, .. } = site.target;
     let all = model
         .policies
@@ -243,7 +242,7 @@ fn check_count(
     source: &Bound,
     bindings: &[BindingRow],
     gaps: &BTreeSet<String>,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let name = source.name();
     if bindings.is_empty() {
         let why = gaps.first().cloned().unwrap_or_else(|| match source {
@@ -252,7 +251,10 @@ fn check_count(
         });
         return site.checks.refuse(
             why,
-            "queue-look shows what waits in a queue; to catch other messages, declare and bind one",
+            advice!(
+                "{} shows what waits in a queue; to catch other messages, declare and bind one",
+                Runbook::QueueLook.named()
+            ),
         );
     } else if bindings.len() > MOST_BINDINGS {
         return site.checks.refuse(
@@ -270,7 +272,7 @@ pub(super) fn feed(
     site: &mut Site<'_>,
     source: &Bound,
     key: Option<&str>,
-) -> Result<(Feed, Vec<Effect>), Refusal> {
+) -> Result<(Feed, Vec<Effect>), Refused> {
     let name = source.name();
     let ((bindings, gaps), origins, unseen) = match source {
         Bound::Queue(_) => (
@@ -282,7 +284,10 @@ pub(super) fn feed(
             if let Some(reason) = obstacle(site.exchange(exchange)?) {
                 return site.checks.refuse(
                     reason,
-                    "tap an exchange before it, or look into a queue with queue-look",
+                    advice!(
+                        "tap an exchange before it, or look into a queue with {}",
+                        Runbook::QueueLook.named()
+                    ),
                 );
             }
             let [behind, before] = neighbours(site, exchange);

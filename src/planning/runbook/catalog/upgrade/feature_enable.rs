@@ -42,7 +42,7 @@ pub(in crate::runbook) static ENABLE: Entry = RunbookSpec {
 
 const DEADLINE: Duration = Duration::from_secs(900);
 
-pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Draft, Refused> {
     let Target {
         model, now, action, ..
     } = target;

@@ -15,7 +15,7 @@ use serde_json::Value;
 const OVERHEAD: u64 = 512;
 
 /// A majority can go on without the members that are away. Clients may be waiting for that.
-pub(super) fn members(target: Target<'_>) -> Answer {
+pub(super) fn members(target: Target<'_>) -> Judgement {
     let mut members = target.model.nodes(target.now);
     members.retain(|it| it.member != Some(false));
     let running = members.iter().filter(|it| it.state == NodeState::Running);
@@ -32,7 +32,7 @@ pub(super) fn members(target: Target<'_>) -> Answer {
 }
 
 /// A queue that is bound anew takes another place on the ring of a hashing exchange.
-pub(super) fn rerouted(topology: &Topology, chosen: &[Candidate<'_>]) -> Option<Answer> {
+pub(super) fn rerouted(topology: &Topology, chosen: &[Candidate<'_>]) -> Option<Judgement> {
     let names = chosen.iter().map(|it| it.queue.name());
     let hashed: Vec<_> = names
         .filter_map(|it| Some((it, topology.hashing_source(it)?)))
@@ -46,7 +46,7 @@ pub(super) fn rerouted(topology: &Topology, chosen: &[Candidate<'_>]) -> Option<
     Some(no(words).instead("name only the other queues"))
 }
 
-pub(super) fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -> Answer {
+pub(super) fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -> Judgement {
     let clients = model.connections.last().map(|it| {
         it.rows
             .iter()
@@ -68,7 +68,7 @@ pub(super) fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -
             .map(|(_, what)| format!("{} is in use: it has {what}", it.queue.name()))
     });
     match busy.collect::<Vec<_>>() {
-        busy if !busy.is_empty() => Answer {
+        busy if !busy.is_empty() => Judgement {
             may_pass: clients == Some(0) || !chosen.iter().any(|it| it.queue.has_consumers()),
             ..no(busy).instead("stop its clients, or add --pause-clients")
         },
@@ -80,7 +80,7 @@ pub(super) fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -
     }
 }
 
-pub(super) fn lost_in_a_pause(topology: &Topology) -> Answer {
+pub(super) fn lost_in_a_pause(topology: &Topology) -> Judgement {
     loss::answer(
         topology.lost_in_a_pause().losses(),
         "no message is in a temporary queue or about to expire, as last counted".to_owned(),
@@ -89,7 +89,7 @@ pub(super) fn lost_in_a_pause(topology: &Topology) -> Answer {
 }
 
 /// Every member may get a replica of each queue, and of the holding queues that exist at one time.
-pub(super) fn room(Target { model, now, .. }: Target<'_>, chosen: &[Candidate<'_>]) -> Answer {
+pub(super) fn room(Target { model, now, .. }: Target<'_>, chosen: &[Candidate<'_>]) -> Judgement {
     let sizes: Option<Vec<u64>> = chosen
         .iter()
         .map(|it| it.queue.contents().all())
@@ -104,7 +104,7 @@ pub(super) fn room(Target { model, now, .. }: Target<'_>, chosen: &[Candidate<'_
             .map(|it| LARGE.min(*it));
         sizes.iter().sum::<u64>() + 2 * (sizes.first().unwrap_or(&0) + beside.sum::<u64>())
     });
-    Answer::gravest(
+    Judgement::gravest(
         model
             .nodes(now)
             .iter()

@@ -70,7 +70,7 @@ fn obsolete<'a>(
 }
 
 /// Why a queue cannot be migrated now, or a warning.
-fn verdict(it: &Candidate<'_>, action: &Action) -> Answer {
+fn verdict(it: &Candidate<'_>, action: &Action) -> Judgement {
     let options = action.options();
     match it.advice.verdict {
         _ if it.queue.row.figures().messages.is_none() => unknown(format!(
@@ -158,7 +158,7 @@ impl<'a> Selection<'a> {
         checks: &mut Checks<'_>,
         (vhost, topology): (&VhostName, &'a Topology),
         (named, past): (&[QueueName], Option<&'a PastMigration>),
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, Refused> {
         let options = action.options();
         let obsolete = past.map_or_else(Vec::new, |it| obsolete(model, (it, topology), named));
         let removed: Vec<_> = obsolete.iter().map(|it| &it.name).collect();
@@ -170,7 +170,7 @@ impl<'a> Selection<'a> {
         let markers = markers(topology);
         let begun = match begun(model, topology, &markers) {
             Ok(begun) => begun,
-            Err(why) => return checks.refuse(why, WITHOUT_JOURNAL),
+            Err(why) => return checks.refuse(why, without_journal()),
         };
         let is_begun = |it: &Candidate<'_>| topology.queue(&holding(it.queue.name())).is_some();
         all.retain(|it| named.is_empty() || named.contains(it.queue.name()) || is_begun(it));
@@ -190,7 +190,7 @@ impl<'a> Selection<'a> {
         let strangers = strangers(topology, (named, past), &begun);
         checks.found(
             &CONVERTIBLE,
-            Answer::gravest(strangers.into_iter().chain(answers)),
+            Judgement::gravest(strangers.into_iter().chain(answers)),
         );
         // A queue comes after those that get its dead letters, as far as that is possible.
         let goal = past.map_or(Goal::Quorum, |_| Goal::Classic);
@@ -241,7 +241,7 @@ impl<'a> Selection<'a> {
         checks: &mut Checks<'_>,
         topology: &Topology,
         left: &[Candidate<'_>],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Refused> {
         let own = self
             .chosen
             .iter()
@@ -254,8 +254,10 @@ impl<'a> Selection<'a> {
         match names.find(|it| it.0.raw().starts_with(HOLDING) && !known.contains(it)) {
             Some(held) => checks.refuse(
                 format!("{held} is left from an unfinished migration"),
-                "resume that run, or migrate its queue first; definitions-restore \
-                 RUN brings back a missing one",
+                advice!(
+                    "resume that run, or migrate its queue first; {} brings back a missing one",
+                    Runbook::DefinitionsRestore.command().placeholder("RUN")
+                ),
             ),
             None => Ok(()),
         }
@@ -352,15 +354,21 @@ impl<'a> Selection<'a> {
     }
 }
 
-const WITHOUT_JOURNAL: &str = "resume that run on the machine that began it. If its journal is gone, make sure \
-    that no queue or binding is missing, delete the queue rmqtop.migration.* with queue-delete, and plan again";
+fn without_journal() -> Advice {
+    advice!(
+        "resume that run on the machine that began it. If its journal is gone, make sure that no \
+         queue or binding is missing, delete the queue rmqtop.migration.* with {}, and plan \
+         again",
+        Runbook::QueueDelete.named()
+    )
+}
 
 /// The objections to queues that are named or undone, and cannot be.
 fn strangers(
     topology: &Topology,
     (named, past): (&[QueueName], Option<&PastMigration>),
     begun: &[QueueMigration],
-) -> Vec<Answer> {
+) -> Vec<Judgement> {
     let kind = |name: &QueueName| topology.queue(name).map(|it| it.settings.kind);
     let Some(past) = past else {
         let unknown = named
@@ -390,7 +398,10 @@ fn strangers(
             "the journal lacks the original declarations of {}: an earlier release migrated them",
             some(lacking)
         ))
-        .instead("declare classic queues under other names, and fill them with queue-move")
+        .instead(advice!(
+            "declare classic queues under other names, and fill them with {}",
+            Runbook::QueueMove.named()
+        ))
     });
     foreign.chain(lacking).collect()
 }

@@ -22,7 +22,7 @@ pub(super) fn disabled_flags(page: &ResourcePage) -> Vec<&str> {
         .collect()
 }
 
-pub(super) fn flags(target: Target<'_>) -> Answer {
+pub(super) fn flags(target: Target<'_>) -> Judgement {
     if upgrade::one_series(target).verdict == Verdict::Failed {
         return moot("a member has booted with the newer release already");
     }
@@ -35,7 +35,7 @@ pub(super) fn flags(target: Target<'_>) -> Answer {
             "some stable feature flags are not enabled: {}",
             some(off)
         ))
-        .instead("feature-enable"),
+        .instead(Advice::from(Runbook::FeatureEnable.command())),
     })
 }
 
@@ -66,7 +66,7 @@ fn queues(Target { model, now, .. }: Target<'_>, holds: impl Fn(&Queue) -> bool)
 }
 
 /// The obstacles that refuse an upgrade.
-pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Answer {
+pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Judgement {
     let Target { model, now, .. } = target;
     let reaches = |series| series_of(from) < series && series <= to;
     let (nodes, mut lines) = (model.releases_of_nodes(now).unwrap_or_default(), Vec::new());
@@ -118,10 +118,14 @@ pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Answer 
         }));
         lines.extend(stores_before_4_3(target));
     }
-    let kept = kept(model, from, to, now).instead(
-        "see quorum-advice and quorum-migrate; then policy-set without those keys, or policy-clear",
-    );
-    Answer::gravest(std::iter::once(kept).chain(lines.into_iter().map(no)))
+    let kept = kept(model, from, to, now).instead(advice!(
+        "see {} and {}; then {} without those keys, or {}",
+        Runbook::QuorumAdvice.named(),
+        Runbook::QuorumMigrate.named(),
+        Runbook::PolicySet.named(),
+        Runbook::PolicyClear.named()
+    ));
+    Judgement::gravest(std::iter::once(kept).chain(lines.into_iter().map(no)))
 }
 
 /// What still depends on Mnesia, or on the first version of classic queues.
@@ -202,7 +206,7 @@ fn connected(model: &Model, concerns: Concerns) -> Option<String> {
 }
 
 /// The changes of which rmqtop cannot tell whether they will do harm.
-pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> Answer {
+pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> Judgement {
     let reaches = |series| series_of(from) < series && series <= to;
     let mut lines = Vec::new();
     if reaches(Series(4, 0)) {
@@ -221,7 +225,7 @@ pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> An
 }
 
 /// The features that the cluster uses but the target release no longer has.
-fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Answer {
+fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Judgement {
     let later = Version::parse(&to.to_string());
     let mut vhosts: BTreeMap<_, BTreeSet<&VhostName>> = BTreeMap::new();
     let operators = model.operator_policies.last().into_iter().flatten();

@@ -9,7 +9,6 @@ use super::super::routes::queue_declare::{self, TYPE, type_name, without_type};
 use super::super::routes::{ARGUMENTS, DEADLINE, Site};
 use super::migration_queues::{Selection, markers};
 use super::quorum_migrate::{NEEDS, PAUSE_CLIENTS, check_cluster, pause_of, replace};
-use crate::action::Runbook;
 use crate::invocation::api::ApiCall;
 use crate::model::fate::migration::holding;
 use crate::model::fate::settings::Kind;
@@ -64,7 +63,7 @@ fn new_arguments(
     site: &mut Site<'_>,
     args: &RedeclareArgs,
     queue: &Queue,
-) -> Result<Keys, Refusal> {
+) -> Result<Keys, Refused> {
     let (name, kind, set) = (
         queue.name(),
         type_name(queue.settings.kind),
@@ -73,7 +72,10 @@ fn new_arguments(
     if set.get(TYPE).is_some_and(|it| it != kind) || args.without.iter().any(|key| key == TYPE) {
         return site.checks.refuse(
             format!("{name} keeps its type"),
-            "quorum-migrate turns a classic queue into a quorum queue",
+            advice!(
+                "{} turns a classic queue into a quorum queue",
+                Runbook::QuorumMigrate.named()
+            ),
         );
     }
     let mut arguments = queue.arguments().clone();
@@ -85,7 +87,10 @@ fn new_arguments(
     {
         return site.checks.refuse(
             format!("{name} has no argument {}", Shown::new(absent)),
-            "its details show them; what a policy sets is changed with policy-set",
+            advice!(
+                "its details show them; what a policy sets is changed with {}",
+                Runbook::PolicySet.named()
+            ),
         );
     }
     arguments.extend(set.clone());
@@ -107,7 +112,7 @@ fn difference(from: &Keys, to: &Keys) -> (Vec<String>, Vec<String>) {
     )
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let args: RedeclareArgs = target.action.read()?;
     let name = args.queue.clone();
     // A classic queue is created on the member through which it is declared.
@@ -128,12 +133,18 @@ pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<D
     } else if old.settings.kind == Kind::Stream {
         return site.checks.refuse(
             format!("{name} is a stream, whose messages cannot be moved"),
-            "a policy changes its retention: policy-set",
+            advice!(
+                "a policy changes its retention: {}",
+                Runbook::PolicySet.named()
+            ),
         );
     } else if site.topology.queue(&holding(&name)).is_some() {
         return site.checks.refuse(
             format!("{} is left from an unfinished run", holding(&name)),
-            "move its messages back with queue-move, and delete it",
+            advice!(
+                "move its messages back with {}, and delete it",
+                Runbook::QueueMove.named()
+            ),
         );
     } else if set.is_empty() && removed.is_empty() {
         return site.plan(
@@ -196,7 +207,7 @@ fn crashed(
     old: &Queue,
     arguments: &Keys,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (target, name, vhost) = (site.target, old.name(), site.vhost.clone());
     let home = home(target.model, &vhost, name)
         .filter(|node| target.model.node(node, target.now).state == NodeState::Running);
@@ -279,7 +290,7 @@ fn moved(
     old: &Queue,
     arguments: &Keys,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (target, name) = (site.target, old.name());
     let Target { model, now, .. } = target;
     check_cluster(target, &mut site.checks)?;
@@ -295,7 +306,10 @@ fn moved(
     if let Some(obstacle) = candidate.conversion.obstacles.first() {
         return site.checks.refuse(
             format!("{name} cannot be declared again: {obstacle}"),
-            "remove that obstacle, or use a policy: policy-set",
+            advice!(
+                "remove that obstacle, or use a policy: {}",
+                Runbook::PolicySet.named()
+            ),
         );
     }
     let load = old.contents().all();

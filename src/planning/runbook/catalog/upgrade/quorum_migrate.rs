@@ -141,22 +141,25 @@ fn undone<'a>(
     target: Target<'a>,
     options: &Options,
     vhost: &VhostName,
-) -> Result<Option<&'a PastMigration>, Refusal> {
+) -> Result<Option<&'a PastMigration>, Refused> {
     let Some(run) = &options.undo else {
         return Ok(None);
     };
     let (why, instead) = match target.model.migrations.get(run) {
         Some(Ok(past)) if !past.goal.is_quorum() => (
             "it has undone a migration itself".to_owned(),
-            "run quorum-migrate without --undo",
+            advice!("run {} without --undo", Runbook::QuorumMigrate.named()),
         ),
         Some(Ok(past)) if past.vhost != *vhost && vhost.0.raw() != "/" => (
             format!("it migrated vhost {}, not {vhost}", past.vhost),
-            "leave out --vhost",
+            "leave out --vhost".into(),
         ),
         Some(Ok(past)) => return Ok(Some(past)),
-        Some(Err(why)) => (why.clone(), "`rmqtop runs --hosts` lists the runs"),
-        None => ("its journal was not read".to_owned(), "plan it again"),
+        Some(Err(why)) => (why.clone(), "`rmqtop runs --hosts` lists the runs".into()),
+        None => (
+            "its journal was not read".to_owned(),
+            "plan it again".into(),
+        ),
     };
     Checks::new(target.action).refuse(format!("the run {run} cannot be undone: {why}"), instead)
 }
@@ -180,7 +183,7 @@ pub(in crate::runbook) fn plan(
     (vhost, named): (&VhostName, &[QueueName]),
     pause: Option<&Shown>,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let (Target { model, now, .. }, options) = (target, target.action.options());
     let past = undone(target, options, vhost)?;
     let vhost = past.map_or(vhost, |it| &it.vhost);
@@ -204,7 +207,7 @@ pub(in crate::runbook) fn plan(
     )
 }
 
-pub(super) fn check_cluster(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+pub(super) fn check_cluster(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     checks.verdict()?;
     checks.found(&WHOLE, members(target));
     checks.make(&ONE_RELEASE, target);
@@ -218,17 +221,22 @@ pub(super) fn replace(
     mut checks: Checks<'_>,
     (vhost, topology): (&VhostName, &Topology),
     (mut selection, pause): (Selection<'_>, Option<Pause>),
-    (known, consent): (Vec<Answer>, Consent),
-) -> Result<Draft, Refusal> {
+    (known, consent): (Vec<Judgement>, Consent),
+) -> Result<Draft, Refused> {
     let (model, options) = (target.model, target.action.options());
     let lost = pause.map(|_| lost_in_a_pause(topology));
-    let harms: Vec<Answer> = lost
+    let harms: Vec<Judgement> = lost
         .into_iter()
         .chain(known)
         .chain(rerouted(topology, &selection.chosen))
         .collect();
     if !harms.is_empty() {
-        loss::weigh(&mut checks, &NO_SIDE_LOSS, Answer::gravest(harms), consent);
+        loss::weigh(
+            &mut checks,
+            &NO_SIDE_LOSS,
+            Judgement::gravest(harms),
+            consent,
+        );
     }
     if pause.is_none() {
         checks.found(&QUEUES_IDLE, idle(model, vhost, &selection.chosen));
@@ -259,7 +267,7 @@ fn assemble(
     mut checks: Checks<'_>,
     (call, topology): (Migration, &Topology),
     selection: &Selection<'_>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Selection {
         chosen, obsolete, ..
     } = selection;
@@ -298,7 +306,7 @@ fn step(
     checks: &mut Checks<'_>,
     call: Migration,
     policies: &[Step],
-) -> Result<Step, Refusal> {
+) -> Result<Step, Refused> {
     let names: Vec<QueueName> = call.queues.iter().map(|it| it.name.clone()).collect();
     let proof = match call.goal {
         Goal::Quorum => Question::migrated(&call.vhost, &names),

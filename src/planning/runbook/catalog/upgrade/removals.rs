@@ -108,7 +108,7 @@ fn on_each(
     members: &[Member<'_>],
     holds: impl Into<String>,
     judge: impl Fn(&Member<'_>, &mut Objections) -> Result<(), String>,
-) -> Answer {
+) -> Judgement {
     if members.is_empty() {
         return unknown("the members are not known");
     }
@@ -156,7 +156,7 @@ pub(super) fn check(checks: &mut Checks<'_>, target: Target<'_>, from: &Version,
     }
 }
 
-fn accepted(members: &[Member<'_>], span: Span) -> Answer {
+fn accepted(members: &[Member<'_>], span: Span) -> Judgement {
     let to = span.to;
     if !span.rows().any(RemovedSetting::is_fatal) {
         return yes(format!("the latest {to} has removed no setting"));
@@ -248,7 +248,7 @@ fn oversized_packets(member: &Member<'_>) -> Result<Option<String>, String> {
     }))
 }
 
-fn effective(members: &[Member<'_>], span: Span) -> Answer {
+fn effective(members: &[Member<'_>], span: Span) -> Judgement {
     let holds = format!("none is known that {} ignores", span.to);
     if span.rows().all(RemovedSetting::is_fatal) {
         return yes(holds);
@@ -275,7 +275,7 @@ fn effective(members: &[Member<'_>], span: Span) -> Answer {
 }
 
 /// Only a warning, because the install command may bring a fitting build.
-fn plugins(members: &[Member<'_>], span: Span) -> Answer {
+fn plugins(members: &[Member<'_>], span: Span) -> Judgement {
     let to = span.to;
     let store = if span.reaches(Series(4, 3)) {
         " that needs no Mnesia"
@@ -296,7 +296,7 @@ fn plugins(members: &[Member<'_>], span: Span) -> Answer {
 }
 
 /// Erlang 26 verifies a TLS server unless it is told not to, and connects to none without authorities.
-fn peers(members: &[Member<'_>]) -> Answer {
+fn peers(members: &[Member<'_>]) -> Judgement {
     const CHANGE: &str = "Erlang 26 verifies TLS servers by default";
     let holds = "no LDAP client, shovel or federation link depends on the default of Erlang 25";
     on_each(members, holds, |member, found| {

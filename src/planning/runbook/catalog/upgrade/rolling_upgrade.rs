@@ -64,7 +64,12 @@ pub(in crate::runbook) static UPGRADE: Entry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Broker],
         why: "whose release comes from its image",
-        instead: "follow upgrade-advice: drain, stop-node, replace the container, start-node",
+        instead: || advice!(
+            "follow {}: drain, {}, replace the container, {}",
+            Runbook::UpgradeAdvice.named(),
+            Runbook::StopNode.named(),
+            Runbook::StartNode.named()
+        ),
     }),
     ..USUAL
 }
@@ -91,7 +96,7 @@ const COMMAND_DEADLINE: Duration = Duration::from_secs(3600);
 const BOOT_DEADLINE: Duration = Duration::from_secs(900);
 const VERIFY_DEADLINE: Duration = Duration::from_secs(20);
 
-fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<(), Refusal> {
+fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<(), Refused> {
     let wanted = Version::parse(to.raw());
     let (from, series, hops) = path(checks, target, Some(series_of(&wanted)))?;
     let all = releases(target.model, target.now);
@@ -117,7 +122,10 @@ fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<
         );
         return checks.refuse(
             format!("RabbitMQ does not support an upgrade from {from} to {to} in one hop"),
-            format!("upgrade to {next} first; see upgrade-advice"),
+            advice!(
+                "upgrade to {next} first; see {}",
+                Runbook::UpgradeAdvice.named()
+            ),
         );
     }
     checks.found(
@@ -137,7 +145,7 @@ fn room(
     Target {
         model, node, now, ..
     }: Target<'_>,
-) -> Answer {
+) -> Judgement {
     let limit = model
         .node(node, now)
         .stats
@@ -254,7 +262,7 @@ pub(in crate::runbook) fn plan(
     to: &Shown,
     command: &Shown,
     only: &[NodeName],
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Asked { action, model, now } = asked;
     let (mut checks, to) = (Checks::new(action), &Shown::new(to.raw().trim()));
     check_hop(&mut checks, asked.anywhere()?, to)?;
@@ -285,7 +293,7 @@ pub(in crate::runbook) fn plan(
     rolling_restart::check(&mut checks, first, &targets)?;
     checks.found(
         &COPY_FITS,
-        Answer::gravest(targets.iter().copied().map(room)),
+        Judgement::gravest(targets.iter().copied().map(room)),
     );
     checks.verdict()?;
     let copies = targets

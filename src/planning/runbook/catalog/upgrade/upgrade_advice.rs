@@ -56,7 +56,7 @@ pub(super) fn path(
     checks: &mut Checks<'_>,
     Target { model, now, .. }: Target<'_>,
     to: Option<Series>,
-) -> Result<(Version, Series, Vec<&'static Upgrade>), Refusal> {
+) -> Result<(Version, Series, Vec<&'static Upgrade>), Refused> {
     const ELSEWHERE: &str = "set up another cluster, and move the clients there";
     let releases = releases(model, now);
     let (Some((oldest, _)), Some((newest, _))) = (releases.first(), releases.last()) else {
@@ -100,7 +100,7 @@ pub(super) fn series_of(version: &Version) -> Series {
     Series(version.numbers.0, version.numbers.1)
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, to: Option<Series>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(target: Target<'_>, to: Option<Series>) -> Result<Draft, Refused> {
     let mut checks = Checks::new(target.action);
     let (version, to, steps) = path(&mut checks, target, to)?;
     for check in [&PARTITION, &ALARMS, &WHOLE, &ONE_RELEASE] {

@@ -275,7 +275,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     from: &Shown,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Target { model, now, .. } = target;
     let mut checks = changing(target, [])?;
     let saved = model

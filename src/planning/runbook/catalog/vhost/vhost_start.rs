@@ -88,7 +88,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
     on: Option<&NodeName>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let Target { model, now, .. } = target;
     let mut checks = changing(target, [vhost.0.raw()])?;
     model
@@ -104,7 +104,7 @@ pub(in crate::runbook) fn plan(
     }
     let is_stopped = |it: &NodeView<'_>| {
         Question::vhost_runs(vhost, &it.name)
-            .ask(model, now)
+            .evaluate(model, now)
             .verdict
             == Verdict::Failed
     };

@@ -2,7 +2,7 @@
 //! queue of its own: a shovel's is exclusive, and a federation link deletes its queue when it stops
 //! (`rabbit_amqp091_shovel`, `rabbit_federation_exchange_link`).
 
-use super::{Analysis, Risk, SideEffects};
+use super::{Analysis, Precaution, Risk, SideEffects};
 use crate::model::collections::IntoTree;
 use crate::model::exposure::QueueId;
 use crate::model::fate::Fate;
@@ -13,10 +13,6 @@ use crate::model::links::{Link, LinkKind};
 use crate::model::name::QueueName;
 use crate::model::text::Shown;
 use std::collections::{BTreeMap, BTreeSet};
-
-const CATCH_UP: &str =
-    "let the link deliver its backlog first, which needs room and no alarm at its destination";
-const COUNT_AT_SOURCE: &str = "check on the source broker that the link's queue is empty";
 
 impl Analysis<'_> {
     /// Returns the queues that go with their links.
@@ -41,7 +37,7 @@ impl Analysis<'_> {
                     queue,
                     Fate::Dropped,
                     format!("it is the backlog of the {name}, and is deleted when that stops"),
-                    CATCH_UP,
+                    Precaution::CatchUp,
                 );
             } else {
                 effects.risk(Risk::LinkQueue, name);
@@ -117,9 +113,9 @@ impl Analysis<'_> {
         let cause = "it is deleted when the link stops, and cannot be counted from here".to_owned();
         effects.outcome.note(&queue, Fate::Unknown, None, cause);
         effects.remedies.insert(if is_held_up {
-            CATCH_UP
+            Precaution::CatchUp
         } else {
-            COUNT_AT_SOURCE
+            Precaution::CountAtSource
         });
     }
 
@@ -153,7 +149,7 @@ impl Analysis<'_> {
             let cause = format!(
                 "the shovel {shovel} sends them to {target}, and they are confirmed and dropped while that is down"
             );
-            effects.lose(source, Fate::Unknown, cause, CATCH_UP);
+            effects.lose(source, Fate::Unknown, cause, Precaution::CatchUp);
         }
     }
 

@@ -2,7 +2,7 @@
 //! `rabbit_fifo`, `rabbit_amqqueue:on_node_down`).
 
 use super::clients::Cut;
-use super::{Analysis, Condition, Risk, SideEffects, qualified};
+use super::{Analysis, Condition, Precaution, Risk, SideEffects, qualified};
 use crate::model::collections::IntoTree;
 use crate::model::exposure::{QueueId, USUAL_DELIVERY_LIMIT};
 use crate::model::fate::disruption::Disruption;
@@ -16,11 +16,6 @@ use crate::model::impact::{is_only_copy, loses_quorum};
 use crate::model::queue::is_unavailable;
 use crate::model::releases::Feature;
 use std::collections::BTreeSet;
-
-const CONSUME: &str = "wait until the messages are consumed";
-const RAISE: &str = "raise the limit first with policy-set";
-const ACKNOWLEDGE: &str = "wait until the consumers have acknowledged their messages";
-const SYNCHRONISE: &str = "synchronise the mirrors first with mirror-sync";
 
 /// One queue under the plan.
 struct Affected<'a> {
@@ -60,11 +55,11 @@ impl Queue {
     }
 
     /// No policy lifts the limit of an argument or of an operator policy.
-    fn remedy_for_excess(&self, topology: &Topology) -> &'static str {
+    fn remedy_for_excess(&self, topology: &Topology) -> Precaution {
         let without_policy = self.under(None, topology.series);
         without_policy
             .known_excess(self.contents().all())
-            .map_or(RAISE, |_| CONSUME)
+            .map_or(Precaution::RaiseLimit, |_| Precaution::Consume)
     }
 
     pub(super) fn id(&self) -> QueueId {
@@ -223,7 +218,7 @@ impl Analysis<'_> {
             }
             _ => return false,
         };
-        effects.lose(queue, fate, cause, CONSUME);
+        effects.lose(queue, fate, cause, Precaution::Consume);
         true
     }
 
@@ -244,7 +239,12 @@ impl Analysis<'_> {
             return false;
         }
         let cause = "a mirror that is not synchronised takes over (ha-promote-on-shutdown)";
-        effects.lose(queue, Fate::Dropped, cause.to_owned(), SYNCHRONISE);
+        effects.lose(
+            queue,
+            Fate::Dropped,
+            cause.to_owned(),
+            Precaution::Synchronise,
+        );
         true
     }
 
@@ -277,7 +277,7 @@ impl Analysis<'_> {
                 is_certain: it.cut == Cut::All,
             };
             forecast.overflow(queue, spent, Flow::new(all, Key::Any));
-            remedy = ACKNOWLEDGE;
+            remedy = Precaution::Acknowledge;
         } else if it.restarts
             && let Some(mut excess) =
                 queue.known_excess(if self.goes_down(queue) { it.load } else { all })
@@ -430,16 +430,18 @@ fn risk_of(share: &Share) -> Risk {
 }
 
 impl SideEffects {
-    fn advise(&mut self, remedy: &'static str, queue: &Queue) {
+    fn advise(&mut self, remedy: Precaution, queue: &Queue) {
         self.remedies.insert(remedy);
-        let is_movable = |ready: &u64| *ready > 0 && [CONSUME, RAISE].contains(&remedy);
+        let is_movable = |ready: &u64| {
+            *ready > 0 && [Precaution::Consume, Precaution::RaiseLimit].contains(&remedy)
+        };
         let ready = queue.row.figures().ready.filter(is_movable);
         let offered = ready.map(|ready| (ready, queue.id()));
         self.movable = self.movable.take().max(offered);
     }
 
     /// Everything in `queue` meets this fate.
-    pub(super) fn lose(&mut self, queue: &Queue, fate: Fate, cause: String, remedy: &'static str) {
+    pub(super) fn lose(&mut self, queue: &Queue, fate: Fate, cause: String, remedy: Precaution) {
         self.outcome.note(
             &qualified(&queue.id()),
             fate,

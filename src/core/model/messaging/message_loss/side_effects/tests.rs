@@ -109,10 +109,7 @@ fn no_policy_is_advised_against_the_limit_of_an_argument() {
         Some(&[3]),
         vec![Drain(node(3))],
     );
-    assert_eq!(
-        effects.remedies,
-        ["wait until the messages are consumed"].into()
-    );
+    assert_eq!(effects.remedies, [super::Precaution::Consume].into());
     let orders = (VhostName::new("/"), QueueName::new("orders"));
     assert_eq!(effects.movable, Some((90, orders)));
 }

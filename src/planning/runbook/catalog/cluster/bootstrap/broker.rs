@@ -23,7 +23,7 @@ pub(super) struct Broker<'a> {
 
 /// Every declared broker, with its reported state or, if it is not installed yet, its expected
 /// state.
-pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Broker<'a>>, Refusal> {
+pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Broker<'a>>, Refused> {
     let (model, now) = (asked.model, asked.now);
     let mut brokers = Vec::new();
     for (host, node) in model.inventory.nodes() {
@@ -56,7 +56,7 @@ pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Bro
 }
 
 /// Whether these brokers can join without losing anything.
-pub(super) fn blank(new: &[&Broker<'_>], first: &Broker<'_>) -> Answer {
+pub(super) fn blank(new: &[&Broker<'_>], first: &Broker<'_>) -> Judgement {
     let full = new.iter().find(|broker| !broker.is_blank());
     let Some(full) = full else {
         return yes(format!("every node that joins {} is blank", first.node));
@@ -69,9 +69,14 @@ pub(super) fn blank(new: &[&Broker<'_>], first: &Broker<'_>) -> Answer {
             "{node} is a member of another cluster, with {}",
             and(others)
         ))
-        .instead(format!("remove it from that cluster first: leave {node}")),
-        Some(held) => no(format!("{node} holds {held}, which would be lost"))
-            .instead(format!("see what joining would destroy: join {node}")),
+        .instead(advice!(
+            "remove it from that cluster first: {}",
+            Runbook::Leave.on(node)
+        )),
+        Some(held) => no(format!("{node} holds {held}, which would be lost")).instead(advice!(
+            "see what joining would destroy: {}",
+            Runbook::Join.on(node)
+        )),
         None => unknown(format!("{node} does not report what data it holds")),
     }
 }
@@ -103,7 +108,7 @@ impl Broker<'_> {
     pub(super) fn cookie(&self, asked: Asked<'_>, first: &Broker<'_>) -> Option<Step> {
         let (node, host) = (self.node, &self.host.name);
         let shared = Question::cookie_shared(node, first.node);
-        if shared.ask(asked.model, asked.now).holds() {
+        if shared.evaluate(asked.model, asked.now).holds() {
             return None;
         }
         let from = first.host.name.clone();

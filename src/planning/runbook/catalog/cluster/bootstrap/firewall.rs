@@ -19,7 +19,7 @@ use std::net::IpAddr;
 const ERLANG: [Traffic; 2] = [Traffic::Tcp(4369, 4369), Traffic::Tcp(35672, 35682)];
 
 /// The steps that open the firewalls, and the answer of the check that shows what they open.
-pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>]) -> (Vec<Step>, Answer) {
+pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>]) -> (Vec<Step>, Judgement) {
     let (mut steps, mut answers) = (Vec::new(), Vec::new());
     let hosts = &asked.model.inventory.hosts;
     for host in hosts {
@@ -65,7 +65,7 @@ pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>]) -> (Vec<Step>, Answ
             }
         }
     }
-    (steps, Answer::gravest(answers))
+    (steps, Judgement::gravest(answers))
 }
 
 /// The step that adds these openings to one zone, and what the plan says about it.
@@ -75,7 +75,7 @@ fn open(
     rules: RuleSet,
     zone: &Zone,
     openings: Vec<Opening>,
-) -> (Option<Step>, Answer) {
+) -> (Option<Step>, Judgement) {
     if openings.is_empty() {
         return (None, yes(format!("{program} on {on} is already open")));
     }

@@ -26,7 +26,7 @@ pub(super) struct Lack<'a> {
 /// # Errors
 ///
 /// A refusal if something is missing and may not, or cannot, be installed.
-pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<'_>>, Refusal> {
+pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<'_>>, Refused> {
     let refuse = |answer| Checks::refusal(asked.action, &INSTALLED, answer);
     let mut missing = Vec::new();
     for host in &asked.model.inventory.hosts {
@@ -42,9 +42,10 @@ pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<
             packages.iter().map(words)
         });
         let answer = no(words.collect::<Vec<_>>());
-        return Err(refuse(
-            answer.instead("let rmqtop install it: bootstrap --install"),
-        ));
+        return Err(refuse(answer.instead(advice!(
+            "let rmqtop install it: {}",
+            Runbook::Bootstrap.command().flag("install")
+        ))));
     }
     let all = missing.into_iter();
     all.map(|(host, packages)| Lack::new(asked, host, &packages).map_err(refuse))
@@ -52,7 +53,7 @@ pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<
 }
 
 /// The required packages that a host lacks.
-fn missing_on(asked: Asked<'_>, host: &HostEntry) -> Result<Vec<Package>, Answer> {
+fn missing_on(asked: Asked<'_>, host: &HostEntry) -> Result<Vec<Package>, Judgement> {
     let (model, now) = (asked.model, asked.now);
     let machine = Model::current(&model.machines, &host.name, SourceKind::Machine, now);
     let Some(machine) = machine else {
@@ -94,7 +95,7 @@ fn has(machine: &MachineReport, package: Package) -> bool {
 }
 
 impl<'a> Lack<'a> {
-    fn new(asked: Asked<'a>, host: &'a HostEntry, packages: &[Package]) -> Result<Self, Answer> {
+    fn new(asked: Asked<'a>, host: &'a HostEntry, packages: &[Package]) -> Result<Self, Judgement> {
         let on = &host.name;
         let Some(report) = packages::report(asked.model, on, asked.now) else {
             return Err(unknown(format!(
@@ -169,7 +170,7 @@ impl<'a> Lack<'a> {
 }
 
 /// Whether every program is or will be installed, and all brokers share a release series.
-pub(super) fn answer(lacks: &[Lack<'_>], brokers: &[Broker<'_>]) -> Answer {
+pub(super) fn answer(lacks: &[Lack<'_>], brokers: &[Broker<'_>]) -> Judgement {
     let series: BTreeSet<_> = brokers.iter().map(|it| it.release.series()).into_set();
     if series.len() > 1 {
         let releases = brokers.iter();

@@ -36,15 +36,15 @@ pub(in crate::runbook) struct Machine<'a> {
 pub(super) fn machines<'a>(
     checks: &mut Checks<'_>,
     targets: &[Target<'a>],
-) -> Result<Vec<Machine<'a>>, Refusal> {
+) -> Result<Vec<Machine<'a>>, Refused> {
     for target in targets {
         possible(checks, *target)?;
     }
     let heirs = targets.iter().filter_map(|target| heir(*target).1);
     let heirs: Vec<&HostEntry> = heirs.collect();
-    let each = |judge: fn(Target<'a>) -> Answer| {
+    let each = |judge: fn(Target<'a>) -> Judgement| {
         let answers = targets.iter().map(|target| judge(*target));
-        Answer::gravest(answers)
+        Judgement::gravest(answers)
     };
     checks.found(&STARTS_AGAIN, each(starts_again));
     checks.found(&FRONT_SPARE, each(spared));
@@ -55,7 +55,7 @@ pub(super) fn machines<'a>(
         let awaits = |heir| front::awaits(target.model, heir, target.now);
         checks.found(
             &FRONT_SERVES,
-            Answer::gravest(heirs.into_iter().map(awaits)),
+            Judgement::gravest(heirs.into_iter().map(awaits)),
         );
     }
     checks.verdict()?;
@@ -78,14 +78,20 @@ pub(super) fn machines<'a>(
 }
 
 /// Whether its host can reboot without harm to another node, or to this process.
-fn possible(checks: &mut Checks<'_>, target: Target<'_>) -> Result<(), Refusal> {
+fn possible(checks: &mut Checks<'_>, target: Target<'_>) -> Result<(), Refused> {
     let (node, on) = (target.node, &target.host.name);
     let is_twin = |entry: &HostEntry| entry.machine == target.host.machine;
     let mut nodes = target.model.inventory.nodes();
     if let Some((_, twin)) = nodes.find(|(entry, other)| is_twin(entry) && *other != node) {
         let reason =
             format!("{node} and {twin} run on one host: its reboot would stop both at once");
-        return checks.refuse(reason, "restart their services one by one: rolling-restart");
+        return checks.refuse(
+            reason,
+            advice!(
+                "restart their services one by one: {}",
+                Runbook::RollingRestart.command()
+            ),
+        );
     }
     if target.host.access == Access::Local {
         let reason = format!("rmqtop runs on {on}, so the reboot would kill it");
@@ -114,7 +120,7 @@ fn heir(target: Target<'_>) -> (Vec<VipView>, Option<&HostEntry>) {
 }
 
 /// Whether everything that runs on its host starts when that boots.
-fn starts_again(target: Target<'_>) -> Answer {
+fn starts_again(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let (on, unit) = (&target.host.name, target.service());
     let broker = boot::starts(model, on, &unit, unit.as_str(), now);
@@ -143,13 +149,20 @@ fn starts_again(target: Target<'_>) -> Answer {
         unless_so(
             model,
             answer,
-            format!("enable it at boot on {on}: service {on} {word} enable"),
+            advice!(
+                "enable it at boot on {on}: {}",
+                Runbook::Service
+                    .command()
+                    .word(on)
+                    .word(word)
+                    .word("enable")
+            ),
         )
     });
-    Answer::gravest(std::iter::once(broker).chain(fronts))
+    Judgement::gravest(std::iter::once(broker).chain(fronts))
 }
 
-fn unless_so(model: &Model, answer: Answer, instead: String) -> Answer {
+fn unless_so(model: &Model, answer: Judgement, instead: impl Into<Advice>) -> Judgement {
     if answer.verdict == Verdict::Failed {
         answer.instead(instead)
     } else {
@@ -164,7 +177,7 @@ fn unless_so(model: &Model, answer: Answer, instead: String) -> Answer {
 }
 
 /// Whether clients have another load balancer meanwhile. For a VIP holder, checks its successor.
-fn spared(target: Target<'_>) -> Answer {
+fn spared(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let mut balancers = declared(target).filter(|(_, program)| *program == Front::Haproxy);
     match balancers.next() {
@@ -177,13 +190,13 @@ fn spared(target: Target<'_>) -> Answer {
 }
 
 /// Whether another host has every VIP, or can take it.
-fn leaves_the_vip(target: Target<'_>) -> Answer {
+fn leaves_the_vip(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let (vips, on) = (model.vips(now), &target.host.name);
     if vips.is_empty() {
         return moot("no VIP is declared");
     }
-    Answer::gravest(vips.iter().map(|vip| {
+    Judgement::gravest(vips.iter().map(|vip| {
         if vip.is_held_on(on, &model.inventory) {
             ready(model, std::slice::from_ref(vip), None)
         } else {

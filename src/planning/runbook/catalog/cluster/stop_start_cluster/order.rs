@@ -141,7 +141,7 @@ pub(super) fn compared(
     waves: &[Vec<NodeName>],
     accounts: &[Account<'_>],
     now: Moment,
-) -> Answer {
+) -> Judgement {
     let run = format!("run {} of {}", record.run, record.who);
     for (node, at) in &record.stopped {
         let account = accounts.iter().find(|account| account.node == node);

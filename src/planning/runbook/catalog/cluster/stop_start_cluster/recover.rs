@@ -4,7 +4,7 @@
 
 use super::order::StartOrder;
 use super::rescue::Rescue;
-use super::standing::{self, NO_SURVIVOR, Roster};
+use super::standing::{self, Roster, no_survivor};
 use super::{OFFLINE, give_up, id, run_together, standalone, start};
 use crate::invocation::Forgotten;
 use crate::model::shutdown::Patience;
@@ -23,7 +23,7 @@ pub(in crate::runbook) fn forget_offline(
     asked: Asked<'_>,
     lost: &NodeName,
     on: &NodeName,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let mut checks = Checks::new(asked.action);
     let mut standing = standing::of(asked, &mut checks)?;
     let (was_up, mut steps) = (standing.present.clone(), standing.halt(|_| true));
@@ -79,7 +79,7 @@ fn without(standing: &Roster<'_>, survivor: Target<'_>, lost: &[NodeName]) -> Ve
 }
 
 /// Refuses if the tool would do nothing: `not_supported`, and nothing is removed (3.13 on).
-fn mnesia_only(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn mnesia_only(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     if standing.store != Some(MetadataStore::Khepri) {
         return Ok(());
     }
@@ -89,9 +89,9 @@ fn mnesia_only(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Ref
         format!(
             "this is RabbitMQ {version} · khepri, where forget_cluster_node --offline is not supported and removes nothing"
         ),
-        format!(
+        advice!(
             "{} starts the survivors, and forgets the lost members",
-            standing.model.aim.run("recover-lost-node")
+            Runbook::RecoverLostNode.command().run(&standing.model.aim)
         ),
     )
 }
@@ -102,16 +102,16 @@ fn all_down(
     members: &[Target<'_>],
     lost: &NodeName,
     checks: &mut Checks<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let up = || members.iter().filter(|it| it.state != NodeState::Down);
     let words = up().map(|it| format!("{} is {}", it.node, it.state.words()));
     let words = words.collect::<Vec<_>>().join(", ");
     if up().any(|it| it.is_running()) {
         return checks.refuse(
             format!("a member can only be forgotten offline while none is up: {words}"),
-            format!(
+            advice!(
                 "{} does it through a running member",
-                model.aim.run(format!("forget {lost}"))
+                Runbook::Forget.on(lost).run(&model.aim)
             ),
         );
     }
@@ -130,7 +130,7 @@ fn is_the_newest(
     lost: &NodeName,
     on: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Refused> {
     let node = on.node;
     if standing.is_ram(node) == Some(true) {
         return checks.refuse(
@@ -148,7 +148,13 @@ fn is_the_newest(
         StartOrder::Unknown(_) => return Ok(()),
         StartOrder::Known(_) if !standing.lost_names().contains(lost) => {
             let reason = format!("{lost} is not lost: its host answers");
-            return checks.refuse(reason, "start-cluster starts it with the others");
+            return checks.refuse(
+                reason,
+                advice!(
+                    "{} starts it with the others",
+                    Runbook::StartCluster.named()
+                ),
+            );
         }
         StartOrder::Known(waves) => waves.into_iter().next().unwrap_or_default(),
         StartOrder::Blocked { newest, .. } => newest,
@@ -160,7 +166,7 @@ fn is_the_newest(
                 "{node} stopped before {}, whose data is newer",
                 and(&newest)
             ),
-            format!("forget-offline {lost} --on {first}"),
+            Advice::from(Runbook::ForgetOffline.on(lost).option("on", first)),
         ),
         Some(_) | None => Ok(()),
     }
@@ -168,7 +174,7 @@ fn is_the_newest(
 
 /// A survivor that is already set to start alone has either forgotten a member or received
 /// `force_boot`. Nothing would show whether a repeated command took effect.
-fn forced(standing: &Roster<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn forced(standing: &Roster<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
     let files = standing.files(on);
     if files.is_none_or(|files| files.patience != Patience::Forced) {
         return Ok(());
@@ -178,7 +184,11 @@ fn forced(standing: &Roster<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Res
         format!(
             "{node} is already marked to boot without the others (force_boot, or an interrupted forget-offline)"
         ),
-        "resume that run (rmqtop runs), or start-cluster; then forget NODE",
+        advice!(
+            "resume that run (rmqtop runs), or {}; then {}",
+            Runbook::StartCluster.command(),
+            Runbook::Forget.command().placeholder("NODE")
+        ),
     )
 }
 
@@ -250,11 +260,11 @@ pub(in crate::runbook) fn recover_lost(
     asked: Asked<'_>,
     fence: Fence,
     consent: Consent,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let mut checks = Checks::new(asked.action);
     let standing = standing::of(asked, &mut checks)?;
     let Some(first) = standing.present.first().copied() else {
-        return checks.refuse("no member is left that could be started", NO_SURVIVOR);
+        return checks.refuse("no member is left that could be started", no_survivor());
     };
     let rescue = Rescue::of(&standing, fence, consent);
     let by = standing.running().next().unwrap_or(first);
@@ -277,7 +287,7 @@ fn by_newest(
     mut standing: Roster<'_>,
     rescue: &Rescue,
     mut checks: Checks<'_>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let all = Vec::from_iter(standing.lost_names());
     let gives_up_all = rescue.is_fenced() || !standing.has_majority();
     let (lost, newest) = match standing.order(&mut checks) {
@@ -290,7 +300,10 @@ fn by_newest(
         }
         StartOrder::Known(_) => {
             let reason = "the others are not waiting for a missing member";
-            return checks.refuse(reason, standing.model.aim.run("start-cluster"));
+            return checks.refuse(
+                reason,
+                Runbook::StartCluster.command().run(&standing.model.aim),
+            );
         }
         StartOrder::Blocked { lost, newest } => (if gives_up_all { all } else { lost }, newest),
     };
@@ -302,11 +315,14 @@ fn by_newest(
         let newest = and(&newest);
         return checks.refuse(
             format!("{newest} is a RAM member, and has nothing on its disk"),
-            "forget-offline NODE --on the disc member that stopped last",
+            advice!(
+                "{} NODE --on the disc member that stopped last",
+                Runbook::ForgetOffline.named()
+            ),
         );
     };
     if let Some(reason) = OFFLINE.forbids(survivor.host) {
-        return checks.refuse(reason, OFFLINE.instead);
+        return checks.refuse(reason, (OFFLINE.instead)());
     }
     all_down(standing.model, &was_up, one, &mut checks)?;
     forced(&standing, survivor, &mut checks)?;
@@ -342,20 +358,24 @@ fn online(
     by: Target<'_>,
     rescue: &Rescue,
     mut checks: Checks<'_>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let lost = Vec::from_iter(standing.lost_names());
     let running = and(standing.running().map(|target| target.node));
     match lost.first() {
         None if !standing.runs() => {
-            return checks.refuse("no member is lost", standing.model.aim.run("start-cluster"));
+            return checks.refuse(
+                "no member is lost",
+                Runbook::StartCluster.command().run(&standing.model.aim),
+            );
         }
         Some(one) if standing.runs() && !rescue.is_fenced() => {
-            let (names, usual) = (and(&lost), standing.model.aim.run(format!("forget {one}")));
+            let (names, usual) = (and(&lost), Runbook::Forget.on(one).run(&standing.model.aim));
             return if standing.has_majority() {
                 checks.refuse(
                     format!("members run ({running}), so {one} can be removed in the usual way"),
-                    format!(
-                        "{usual}; if queues have lost their majority, {}",
+                    advice!(
+                        "{}; if queues have lost their majority, {}",
+                        usual,
                         give_up(standing.model)
                     ),
                 )

@@ -74,7 +74,7 @@ impl Rescue {
         }
         let (answers, steps): (Vec<_>, Vec<_>) =
             standing.present.iter().map(|it| copy(*it)).unzip();
-        let answer = Answer::gravest(answers);
+        let answer = Judgement::gravest(answers);
         if matches!(answer.verdict, Verdict::Failed | Verdict::CannotTell) {
             loss::weigh(checks, &COPY_FITS, answer, self.consent);
         } else {
@@ -114,7 +114,7 @@ impl Rescue {
         lost: &[NodeName],
         (mut blast, mut steps): (Vec<Effect>, Vec<Step>),
         mut checks: Checks<'_>,
-    ) -> Result<Draft, Refusal> {
+    ) -> Result<Draft, Refused> {
         steps.push(surviving_queues_well(by.host(), lost));
         steps.extend(balancers_use(by.host(), &standing.present));
         let fate = self.fate(standing.model, &mut checks);
@@ -124,7 +124,10 @@ impl Rescue {
             ));
             let answer = answer.instead(aiming(
                 standing.model,
-                "bring one of their hosts back, and run start-cluster",
+                advice!(
+                    "bring one of their hosts back, and run {}",
+                    Runbook::StartCluster.command()
+                ),
             ));
             loss::weigh(&mut checks, &STREAMS_KEPT, answer, self.consent);
         }
@@ -180,7 +183,7 @@ impl Rescue {
             format!(
                 "{which} stay unavailable, and keep their data: once the lost hosts are sure to stay off, \
                  {} saves them, now or later",
-                give_up(model)
+                give_up(model).words()
             )
         })
     }
@@ -222,7 +225,7 @@ fn listed(standing: &Roster<'_>) -> Option<Listed> {
 }
 
 /// Whether the data of a survivor can be copied, and the step if so.
-fn copy(target: Target<'_>) -> (Answer, Option<Step>) {
+fn copy(target: Target<'_>) -> (Judgement, Option<Step>) {
     let Target {
         model, node, now, ..
     } = target;

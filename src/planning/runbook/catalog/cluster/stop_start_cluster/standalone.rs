@@ -16,7 +16,7 @@ pub(super) fn plan(
     by: Target<'_>,
     rescue: &Rescue,
     mut checks: Checks<'_>,
-) -> Result<Draft, Refusal> {
+) -> Result<Draft, Refused> {
     let lost = Vec::from_iter(standing.lost_names());
     let (count, size, names) = (standing.present.len(), standing.size(), and(&lost));
     let evidence = vec![

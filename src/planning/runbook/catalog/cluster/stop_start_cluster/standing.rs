@@ -9,8 +9,13 @@ use crate::runbook::judge::disk::own_word;
 use crate::runbook::prelude::*;
 
 /// The advice if every member is lost.
-pub(super) const NO_SURVIVOR: &str = "wait for a host with its data; if none ever comes, build a new cluster with \
-    bootstrap, and fill it with definitions-restore";
+pub(super) fn no_survivor() -> Advice {
+    advice!(
+        "wait for a host with its data; if none ever comes, build a new cluster with bootstrap, \
+         and fill it with {}",
+        Runbook::DefinitionsRestore.named()
+    )
+}
 
 const DATA_GONE: &str = "its data directory is gone, so it would start blank";
 
@@ -36,7 +41,7 @@ pub(super) struct Roster<'a> {
 /// # Errors
 ///
 /// A refusal if the state of one is unknown, or nothing is declared.
-pub(super) fn of<'a>(asked: Asked<'a>, checks: &mut Checks<'_>) -> Result<Roster<'a>, Refusal> {
+pub(super) fn of<'a>(asked: Asked<'a>, checks: &mut Checks<'_>) -> Result<Roster<'a>, Refused> {
     let members = super::members(asked)?;
     if let Some(first) = members.first() {
         checks.make(&FRESH_EVERYWHERE, *first);
@@ -298,7 +303,12 @@ impl<'a> Roster<'a> {
             return StartOrder::Known(waves);
         }
         let lines = [vec![why.clone()], words].concat();
-        checks.found(&LAST_STOPPED, unknown(lines).instead("start the member whose data you trust: start-node NODE, which waits up to 300 s for the others; then start-cluster"));
+        checks.found(&LAST_STOPPED, unknown(lines).instead(advice!(
+            "start the member whose data you trust: {}, which waits up to 300 s for the others; \
+             then {}",
+            Runbook::StartNode.command().placeholder("NODE"),
+            Runbook::StartCluster.command()
+        )));
         StartOrder::Unknown(why)
     }
 
@@ -316,7 +326,7 @@ impl<'a> Roster<'a> {
         Some((format!("run {} of {}", record.run, record.who), waves))
     }
 
-    fn compared(&self, waves: &[Vec<NodeName>], accounts: &[Account<'_>]) -> Answer {
+    fn compared(&self, waves: &[Vec<NodeName>], accounts: &[Account<'_>]) -> Judgement {
         match &self.model.remembered {
             Some(record) => order::compared(record, waves, accounts, self.now),
             None => moot("the journal records no stop: the order comes from the disks"),

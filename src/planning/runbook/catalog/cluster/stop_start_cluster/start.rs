@@ -3,17 +3,17 @@
 //! VM, and at the end all must run.
 
 use super::order::StartOrder;
-use super::standing::{self, NO_SURVIVOR, Roster};
+use super::standing::{self, Roster, no_survivor};
 use super::{balancers_use, queues_well, run_together, surviving_queues_well, wait_or_give_up};
 use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 
 /// Plans the start of every member that can be started.
-pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::new(asked.action);
     let standing = standing::of(asked, &mut checks)?;
     let Some(first) = standing.present.first().copied() else {
-        return checks.refuse("no member can be started", NO_SURVIVOR);
+        return checks.refuse("no member can be started", no_survivor());
     };
     let order = in_order(&standing, &mut checks)?;
     let recorded = standing.recorded().filter(|_| !standing.runs());
@@ -52,7 +52,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refusal> {
 fn in_order<'a>(
     standing: &Roster<'a>,
     checks: &mut Checks<'_>,
-) -> Result<Vec<Target<'a>>, Refusal> {
+) -> Result<Vec<Target<'a>>, Refused> {
     let present = standing.present.clone();
     if standing.runs() {
         let running = and(standing.running().map(|target| target.node));
@@ -87,7 +87,7 @@ fn in_order<'a>(
 fn by_discs<'a>(
     standing: &Roster<'a>,
     checks: &mut Checks<'_>,
-) -> Result<Vec<Target<'a>>, Refusal> {
+) -> Result<Vec<Target<'a>>, Refused> {
     let waves = match standing.order(checks) {
         // The recorded check refuses.
         StartOrder::Unknown(_) => return Ok(Vec::new()),

@@ -9,7 +9,7 @@ use crate::runbook::prelude::*;
 const DEADLINE: Duration = Duration::from_secs(180);
 
 /// Plans the stop of every member.
-pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refusal> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refused> {
     let mut checks = Checks::new(asked.action);
     let (order, away) = in_order(asked)?;
     let Some(first) = order.first().copied() else {
@@ -48,7 +48,7 @@ fn running<'g, 'a>(order: &'g [Target<'a>]) -> impl Iterator<Item = Target<'a>> 
 /// The members in the order in which they stop, and those whose hosts are unreachable. First the
 /// ones that are already stopped, then RAM members, then those that lead few queues; last the one
 /// on the VIP's host.
-fn in_order(asked: Asked<'_>) -> Result<(Vec<Target<'_>>, Vec<Target<'_>>), Refusal> {
+fn in_order(asked: Asked<'_>) -> Result<(Vec<Target<'_>>, Vec<Target<'_>>), Refused> {
     let (away, mut order): (Vec<_>, Vec<_>) = members(asked)?
         .into_iter()
         .partition(|target| target.state == NodeState::Unreachable);
@@ -91,7 +91,10 @@ fn check(checks: &mut Checks<'_>, first: Target<'_>, order: &[Target<'_>], runni
         no(format!(
             "{last} would stop last, and is a RAM member: it cannot start alone"
         ))
-        .instead("start a disc member first: start-node NODE")
+        .instead(advice!(
+            "start a disc member first: {}",
+            Runbook::StartNode.command().placeholder("NODE")
+        ))
     } else {
         yes(format!("{last} stops last, and has to start first"))
     };
@@ -105,7 +108,7 @@ fn check(checks: &mut Checks<'_>, first: Target<'_>, order: &[Target<'_>], runni
 }
 
 /// A member that is out of reach is not stopped, and must not be running.
-fn left_out(target: Target<'_>) -> Answer {
+fn left_out(target: Target<'_>) -> Judgement {
     let (node, host) = (target.node, &target.host.name);
     let peers = target.model.peers_say(node, target.now);
     if peers.iter().any(|(_, runs)| *runs) {

@@ -80,7 +80,7 @@ pub(super) fn still_used(
 
 /// The servers with this name; on a load balancer that has no such name, the servers of the same
 /// member.
-pub(super) fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Refusal> {
+pub(super) fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Refused> {
     let model = asked.model;
     let mut found = named(model, wanted);
     let behind = |known: &KnownServer<'m>| member(model, known);

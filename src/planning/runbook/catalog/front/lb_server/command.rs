@@ -73,7 +73,7 @@ pub(in crate::runbook) fn commands_for<'a>(
     entry: &BalancerEntry,
     servers: &[KnownServer<'a>],
     to: ServerState,
-) -> Result<Vec<ServerCommand<'a>>, Answer> {
+) -> Result<Vec<ServerCommand<'a>>, Judgement> {
     let (model, now, on) = (asked.model, asked.now, &host.name);
     if model.balancer(on, now).is_none() {
         return Err(match model.balancer_state(host, now) {
@@ -130,24 +130,28 @@ fn fit(via: AdminChannel, to: ServerState) -> Result<AdminChannel, String> {
 }
 
 /// The answer for a load balancer that cannot be commanded.
-pub(super) fn no_commands(on: &HostName, why: &str) -> Answer {
+pub(super) fn no_commands(on: &HostName, why: &str) -> Judgement {
     no(format!("HAProxy on {on} accepts no commands: {why}"))
         .instead("give every load balancer a `socket` of level admin, and its host `ssh`")
 }
 
 /// Refuses a change that HAProxy would not make, or would make without showing it.
-fn possible(known: KnownServer<'_>, to: ServerState) -> Result<(), Answer> {
+fn possible(known: KnownServer<'_>, to: ServerState) -> Result<(), Judgement> {
     let (on, name, status) = (known.on, &known.server.name, &known.server.status);
     let is = format!("{name} is {status} on {on}");
     match (to, status) {
         (ServerState::Drain, status) if status.is_down() => Err(no(format!(
             "{is}: HAProxy does not show whether such a server would be drained"
         ))
-        .instead(format!("lb-server {name} maint"))),
-        (ServerState::Weight(_), status) if status.is_set_aside() => {
-            Err(no(format!("{is}: it gets no clients, whatever its weight"))
-                .instead(format!("lb-server {name} ready")))
-        }
+        .instead(Advice::from(
+            Runbook::LbServer.command().word(name).word("maint"),
+        ))),
+        (ServerState::Weight(_), status) if status.is_set_aside() => Err(no(format!(
+            "{is}: it gets no clients, whatever its weight"
+        ))
+        .instead(Advice::from(
+            Runbook::LbServer.command().word(name).word("ready"),
+        ))),
         (_, ServerStatus::MaintByResolution | ServerStatus::MaintVia(_)) => {
             let by = known.server.kept_out_by().unwrap_or_default();
             Err(no(format!("{is}, {by}: a command does not change that")))

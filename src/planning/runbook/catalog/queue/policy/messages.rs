@@ -76,7 +76,7 @@ pub(super) fn check(
     loss::weigh(
         checks,
         check,
-        Answer::gravest([answer].into_iter().chain(routes.objections)),
+        Judgement::gravest([answer].into_iter().chain(routes.objections)),
         consent,
     );
     let mut effects = [

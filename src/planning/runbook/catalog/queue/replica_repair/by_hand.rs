@@ -23,13 +23,15 @@ pub(super) fn shrink_by_hand(target: Target<'_>) -> String {
 }
 
 /// The manual way to start a member that has the only replica of some queues.
-pub(super) fn salvage(target: Target<'_>) -> String {
+pub(super) fn salvage(target: Target<'_>) -> Advice {
     let (node, host, dir) = (target.node, &target.host.name, place(target));
     if target.is_running() {
-        return format!(
-            "nothing can replace that replica: on {host}, copy {dir} and restore the queue's folder \
-             in it from a backup while the member is stopped. Only if there is none, delete the \
-             queue and declare it again (queue-delete, queue-declare)"
+        return advice!(
+            "nothing can replace that replica: on {host}, copy {dir} and restore the queue's \
+             folder in it from a backup while the member is stopped. Only if there is none, \
+             delete the queue and declare it again ({}, {})",
+            Runbook::QueueDelete.named(),
+            Runbook::QueueDeclare.named()
         );
     }
     let stop = target.host.services.ordering(&target.service(), "stop");
@@ -39,17 +41,18 @@ pub(super) fn salvage(target: Target<'_>) -> String {
             shrink_by_hand(target)
         )
     });
-    let grow = target.via.map_or_else(String::new, |_| {
-        format!(
+    let grow = target.via.map_or_else(Advice::default, |_| {
+        advice!(
             " and {}",
-            target.model.aim.run(format!("quorum-grow {node}"))
+            Runbook::QuorumGrow.on(node).run(&target.model.aim)
         )
     });
-    format!(
+    advice!(
         "on {host}, run {stop} and copy {dir} to a safe place{shrink}. On {host}, move only \
          the damaged files out of that folder: the *.wal, unless the log names another. Then \
-         {}{grow}. The messages that only the WAL has are missing afterwards, and stay in the \
+         {}{}. The messages that only the WAL has are missing afterwards, and stay in the \
          copy",
-        target.model.aim.run(format!("start-node {node}"))
+        Runbook::StartNode.on(node).run(&target.model.aim),
+        grow
     )
 }

@@ -1,18 +1,19 @@
 //! Owns the answer to a question: a verdict and its evidence. "Cannot tell" is a verdict of its
 //! own, and never counts as yes or no.
 
+use super::advice::Advice;
 use super::plan::Verdict;
 use std::cmp::Ordering;
 
 /// The answer to a question.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct Judgement {
     /// The verdict.
     pub verdict: Verdict,
     /// The facts behind it, one per line; the first one can serve as a reason.
     pub evidence: Vec<String>,
     /// The suggested remedy.
-    pub instead: Option<String>,
+    pub instead: Option<Advice>,
     /// Whether the answer may change later without anybody acting.
     pub may_pass: bool,
 }
@@ -38,7 +39,7 @@ impl From<Vec<String>> for Evidence {
     }
 }
 
-impl Answer {
+impl Judgement {
     pub(super) fn new(verdict: Verdict, evidence: impl Into<Evidence>) -> Self {
         Self {
             verdict,
@@ -70,7 +71,7 @@ impl Answer {
         Self { verdict, ..self }
     }
 
-    pub(super) fn instead(self, what: impl Into<String>) -> Self {
+    pub(super) fn instead(self, what: impl Into<Advice>) -> Self {
         let instead = Some(what.into());
         Self { instead, ..self }
     }
@@ -104,7 +105,7 @@ impl Answer {
 
     /// Whether the condition certainly holds. A warning is not proof.
     pub fn holds(&self) -> bool {
-        matches!(self.verdict, Verdict::Passed | Verdict::NotApplicable)
+        self.verdict.holds()
     }
 
     /// Whether the condition holds; `None` if unknown.
@@ -122,6 +123,12 @@ impl Answer {
     }
 }
 
+impl Verdict {
+    pub(super) fn holds(self) -> bool {
+        matches!(self, Self::Passed | Self::NotApplicable)
+    }
+}
+
 /// Orders verdicts by how much they forbid.
 pub(super) fn gravity(verdict: Verdict) -> u8 {
     match verdict {
@@ -134,31 +141,31 @@ pub(super) fn gravity(verdict: Verdict) -> u8 {
 }
 
 /// Yes or no, depending on `holds`; `words` describe the state in either case.
-pub(super) fn so(holds: bool, words: impl Into<Evidence>) -> Answer {
+pub(super) fn so(holds: bool, words: impl Into<Evidence>) -> Judgement {
     if holds { yes(words) } else { no(words) }
 }
 
 /// The check holds.
-pub(super) fn yes(evidence: impl Into<Evidence>) -> Answer {
-    Answer::new(Verdict::Passed, evidence)
+pub(super) fn yes(evidence: impl Into<Evidence>) -> Judgement {
+    Judgement::new(Verdict::Passed, evidence)
 }
 
 /// The check does not hold.
-pub(super) fn no(evidence: impl Into<Evidence>) -> Answer {
-    Answer::new(Verdict::Failed, evidence)
+pub(super) fn no(evidence: impl Into<Evidence>) -> Judgement {
+    Judgement::new(Verdict::Failed, evidence)
 }
 
 /// Too little is known.
-pub(super) fn unknown(evidence: impl Into<Evidence>) -> Answer {
-    Answer::new(Verdict::CannotTell, evidence)
+pub(super) fn unknown(evidence: impl Into<Evidence>) -> Judgement {
+    Judgement::new(Verdict::CannotTell, evidence)
 }
 
 /// The check fails or is undecided, but does not block the plan.
-pub(super) fn warning(evidence: impl Into<Evidence>) -> Answer {
-    Answer::new(Verdict::Warning, evidence)
+pub(super) fn warning(evidence: impl Into<Evidence>) -> Judgement {
+    Judgement::new(Verdict::Warning, evidence)
 }
 
 /// The check does not apply.
-pub(super) fn moot(evidence: impl Into<Evidence>) -> Answer {
-    Answer::new(Verdict::NotApplicable, evidence)
+pub(super) fn moot(evidence: impl Into<Evidence>) -> Judgement {
+    Judgement::new(Verdict::NotApplicable, evidence)
 }
