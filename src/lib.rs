@@ -9,9 +9,11 @@
 //! 2. **Stored data opens whole** in every later release, unchanged or through a tested migration:
 //!    journals (also those on hosts), configuration, themes, state files and saved definitions.
 //!
-//! # The house
+//! They cover what this documentation shows. Hidden items and the internal crates were never offered.
 //!
-//! Data travels one way; every change to a cluster goes through one door.
+//! # Architecture
+//!
+//! Data travels one way, and every change to a cluster needs a permit from `guard`.
 //!
 //! ```text
 //!  hosts, brokers, load balancers
@@ -41,55 +43,8 @@
 //! step with `sources`. What they send is typed in `invocation`. `tui` reaches the engine only through
 //! its trait `Backend`, which `cli` implements.
 //!
-//! The drawing shows how data flows. The imports all point downwards in this list, which
-//! `tests/architecture.rs` compares with the code:
-//!
-//! ```text
-//! room        uses
-//! cli         tui view app engine executor sim discover sources remote guard runbook timeline lint findings action invocation config clock system model input
-//! tui         view app executor guard runbook action clock model
-//! view        app executor guard runbook timeline lint findings action model
-//! app         executor guard runbook timeline lint findings action model
-//! engine      executor sources remote guard runbook action invocation config clock system model input
-//! executor    sources remote guard runbook action invocation model
-//! sim         remote guard invocation config model
-//! discover    sources remote invocation config syntax model
-//! sources     remote invocation config clock syntax model
-//! remote      guard invocation config clock model input
-//! timeline    findings model
-//! lint        findings syntax model input
-//! findings    runbook action invocation model
-//! guard       runbook action model
-//! runbook     blueprint action invocation model
-//! blueprint   syntax
-//! action      invocation model
-//! invocation  model scripts
-//! config      model input
-//! clock       model
-//! system
-//! model       syntax scripts
-//! input
-//! syntax
-//! scripts
-//! ```
-//!
-//! `blueprint` says what the configuration of a load balancer should be; runbooks put it there.
-//!
-//! `lint` says what is wrong in files that somebody else wrote.
-//!
-//! `discover` is separate: `rmqtop init` uses it to find out what to configure. It only reads.
-//!
-//! - A new **finding** is a file in `findings/` with its line in `findings::ALL_CHECKS`, and a variant of `Rule`.
-//! - A new **source** is a row in `model/source/table.rs`. If a script on the host answers it, the script
-//!   is a file in `scripts/read/`, and its parser one in `model/source/`, like `cookie.rs`; otherwise a file in `sources/`
-//!   queries it.
-//! - A new **pane** is a file in `view/pane/` and its line in `view::pane::ALL_PANES`; `channels.rs` is
-//!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
-//! - A new **runbook** is a file in `runbook/catalog/` with its row and its planner (copy
-//!   `runbook/catalog/cluster/rename_cluster.rs`), a variant of `action::Action`, and its line in `runbook/catalog.rs`.
-//! - A new **scenario** of `rmqtop demo` is a variant of `sim::scenario::Scenario` with its
-//!   events. It answers `sources` and `remote` like a real cluster, so that nothing above them can
-//!   tell the difference.
+//! This crate has the command line, and re-exports the other modules from internal crates below `src/`;
+//! `docs/architecture.md` describes those.
 //!
 //! # Glossary
 //!

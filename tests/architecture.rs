@@ -302,7 +302,7 @@ const WITHOUT_CLUSTER: [(&str, &str); 13] = [
     ("cli/runbook_examples.rs", "Example:"),
     ("blueprint.rs", "writes this part"),
     ("cli/help.rs", ""),
-    ("executor/closing.rs", "line.split_once"),
+    ("runs/closing.rs", "line.split_once"),
     ("findings/applications.rs", "Read the crash report in"),
     ("findings/broker/release.rs", "The tests of rmqtop run"),
     ("findings/flow/unroutable.rs", "shows why a key misses"),

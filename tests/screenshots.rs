@@ -21,24 +21,28 @@ mod scene;
 mod stage;
 
 use plans::{kept, plan, refusal, run_events};
+use rmqtop::action::Runbook;
 use rmqtop::app::effect::Effect;
-use rmqtop::app::msg::Msg;
+use rmqtop::app::msg::{Msg, Proposed};
 use rmqtop::cli::demo::{Demo, DemoArgs};
 use rmqtop::engine::Engine;
 use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use rmqtop::executor::record::{RunNews, Writer};
 use rmqtop::guard::Mode;
 use rmqtop::model::message::{Body, Death, Looked, Message};
+use rmqtop::model::name::NodeName;
 use rmqtop::model::name::{QueueName, RunId, VhostName};
 use rmqtop::model::observation::{Observation, Payload, SourceKind};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vrrp::Daemon;
+use rmqtop::runbook::refused::Refused;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Release};
 use rmqtop::view::glyphs::Charset;
 use rmqtop::view::picture::{svg, text};
 use rmqtop::view::theme::Theme;
 use rmqtop::view::theme::color::Depth;
+use rmqtop_planning::advice;
 use scene::{Scene, Vip, addresses, keepalived};
 use stage::Stage;
 use std::fmt::Write as _;
@@ -231,10 +235,16 @@ fn draws_a_refusal() {
     let mut stage = Stage::on(&Scene::healthy("4.3.0"));
     let effects = stage.press("2 shift-g a enter");
     let plans::Asked { ticket } = plans::asked(&effects);
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Err(refusal())),
-    });
+    let start = Runbook::StartApp.on(&NodeName::parse("rabbit@rabbit-node2").unwrap());
+    let refused = Refused {
+        instead: Some(advice!(
+            "Start rabbit@rabbit-node2 first: rmqtop run {}",
+            start
+        )),
+        ..refusal().into()
+    };
+    let answer = Box::new(Err(refused));
+    stage.update(Msg::Proposed(Proposed { ticket, answer }));
     shot(&mut stage, "refused", (120, 40));
 }
 

@@ -20,7 +20,6 @@ pub enum Encoding {
 
 /// A decoded file. Bytes of a legacy encoding have become U+FFFD.
 #[expect(missing_debug_implementations, reason = "it may hold a secret")]
-#[expect(clippy::struct_field_names, reason = "the others describe it")]
 pub struct Text {
     pub text: String,
     pub encoding: Encoding,

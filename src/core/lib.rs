@@ -1,6 +1,6 @@
 //! What is known about a cluster, and the commands that can be sent to its hosts.
 //!
-//! - `model`: observations, readings, and all that follows from them. Pure.
+//! - `model`: the state of the cluster, and what follows from it: routes, message loss, past incidents. Pure.
 //! - `invocation` and `scripts`: typed commands, and the shell code that they run on hosts. Pure.
 //! - `syntax`: parsers of haproxy.cfg, keepalived.conf and rabbitmq.conf. Pure.
 //! - `clock` and `input`: the time, and the reader of files that people edit.

@@ -7,6 +7,7 @@ mod age;
 mod applications;
 mod broker;
 mod cause;
+mod certificate;
 mod client_remedy;
 pub mod criticals;
 mod damage;

@@ -1,6 +1,6 @@
 //! Says what is wrong, and why. All of it is pure.
 //!
-//! - `findings`: faults of the running cluster, one check in each file.
+//! - `findings`: faults of the running cluster, with their causes and remedies.
 //! - `lint`: mistakes in configuration files.
 //! - `timeline`: what has changed while rmqtop watched.
 //!

@@ -117,6 +117,7 @@ impl Engine {
 
     /// For a new engine on a simulation, whose figures never lag.
     #[doc(hidden)]
+    #[must_use]
     pub fn without_statistics_lag(mut self) -> Self {
         if let Some(fleet) = Arc::get_mut(&mut self.fleet) {
             fleet.statistics_lag = Duration::ZERO;

@@ -1,7 +1,8 @@
 //! Carries out plans.
 //!
 //! - `engine`: the life of a run, for the console and the command line alike: gather, plan, lock, run, resume.
-//! - `executor`: the steps of a run, its journal and its locks. Nothing else sends a change.
+//! - `executor`: the steps of a run, its journal file and its locks. Nothing else sends a change. What a journal's
+//!   lines hold is in `planning`'s module `runs`, which the console reads too.
 //!
 //! It may use `core`, `planning` and `io`.
 //!

@@ -3,7 +3,7 @@
 //! - `action`: what an operator can ask for.
 //! - `runbook`: turns an action into a plan or a refusal; `blueprint` writes the files that some plans deploy.
 //! - `guard`: turns a confirmed plan into a permit.
-//! - `runs`: the events and the record of a plan that ran.
+//! - `runs`: the events of a run, which are the lines of its journal, and what they say about it.
 //!
 //! It may use `core`.
 //!

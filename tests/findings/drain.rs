@@ -384,6 +384,20 @@ fn a_consumer_whose_deliveries_are_not_counted_is_not_called_stalled() {
 }
 
 #[test]
+fn the_remedy_for_a_stalled_consumer_closes_its_connection() {
+    let connection = "10.0.0.7:4711 -> 10.0.0.2:5672";
+    let mut queue = Past::of(&[(600, WELL)]).queue("orders");
+    queue["close_look"]["stalled"] =
+        json!([{ "connection": connection, "held": 50, "seconds": 90 }]);
+    let findings = sees(&mut healthy(), &[queue]);
+    assert_eq!(ids(&findings), ["Q22"]);
+    let remedy = findings[0].runbook.as_ref().unwrap();
+    let line = format!("connection-close '{connection}'");
+    assert_eq!(remedy.to_string(), line);
+    assert_eq!(remedy.suggestion().action().unwrap().to_string(), line);
+}
+
+#[test]
 fn a_family_of_queues_has_one_finding() {
     let past = Past::of(&[(30, WELL), (200, HUNG)]);
     let found = sees(

@@ -2,12 +2,12 @@
 //! index over the rows, rebuilt only if data, filter or sorting changed; keys and frames just read
 //! it. Only `view` knows what a row looks like.
 
-mod columns;
+mod column_choice;
 #[doc(hidden)]
 pub mod filter;
 pub mod growth;
 
-pub use columns::Columns;
+pub use column_choice::Columns;
 pub use filter::Filter;
 
 use super::App;

@@ -242,6 +242,7 @@ impl MessageCall {
 
     /// The same call for only the `rest` of those messages.
     #[doc(hidden)]
+    #[must_use]
     pub fn only_for(&self, rest: MessageMove) -> Self {
         let mut call = self.clone();
         if let Self::Move(taken)

@@ -52,6 +52,7 @@ impl Footprint {
         }
     }
 
+    #[must_use]
     pub fn touching(mut self, things: impl IntoIterator<Item = Thing>) -> Self {
         self.things.extend(things);
         self

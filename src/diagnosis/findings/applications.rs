@@ -16,6 +16,7 @@ use crate::model::observation::SourceKind;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use crate::model::words::{and, count, some};
+use crate::runbook::advice::Advice;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -302,20 +303,7 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
     let waiting = waiting(model, error, now).filter(|_| severity == Severity::Critical);
     let (title, step) = idle_timeout(model, error).map_or_else(
         || (error.describe(), client_remedy::advice(error, &model.aim)),
-        |(limit, hosts)| {
-            let (limit, hosts) = (age(limit), and(hosts));
-            (
-                format!(
-                    "{} keeps being cut off by HAProxy's idle timeout of {limit}",
-                    error.who()
-                ),
-                advice!(
-                    "set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in \
-                     haproxy.cfg on {hosts}, and reload HAProxy; or give the application a \
-                     heartbeat below {limit}"
-                ),
-            )
-        },
+        |(limit, hosts)| cut_off(error, &age(limit), &and(hosts)),
     );
     Draft::new(rule, severity, subject, title)
         .evidence([
@@ -339,6 +327,21 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
         .also_about(error.clients())
         .follows(explained_by(model, error))
         .began_with(error, now)
+}
+
+/// The title and the step for a client that the idle timeout of these hosts cuts off.
+fn cut_off(error: &ClientError, limit: &str, hosts: &str) -> (String, Advice) {
+    (
+        format!(
+            "{} keeps being cut off by HAProxy's idle timeout of {limit}",
+            error.who()
+        ),
+        advice!(
+            "set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in \
+                     haproxy.cfg on {hosts}, and reload HAProxy; or give the application a \
+                     heartbeat below {limit}"
+        ),
+    )
 }
 
 /// Adds what the broker logs beside an error that no rule knows. That may show that the client is not at fault.

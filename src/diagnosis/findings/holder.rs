@@ -178,7 +178,7 @@ impl Holder<'_> {
                 .iter()
                 .filter(|row| !vhosts.contains(&row.vhost))
                 .count();
-        let step = |command: Suggestion| on_cluster(model, command.assignment("user", &self.user));
+        let step = |command: Suggestion| on_cluster(model, command.assignment("user", self.user));
         Some(cause.then(advice!(
             "cap its user with {}, then free the connections with {}; after that, {repair}",
             step(Runbook::ConnectionLimit.command().word(cap)),

@@ -26,8 +26,8 @@ macro_rules! advice {
 /// A sentence, and the runbooks that it names, in order. It has no `Display`, which would drop them unnoticed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Advice {
-    words: String,
-    runbooks: Vec<Suggestion>,
+    words: Box<str>,
+    runbooks: Box<[Suggestion]>,
 }
 
 impl Advice {
@@ -40,13 +40,15 @@ impl Advice {
                 .map(|part| part.words_into(&mut runbooks))
                 .collect(),
         );
-        Self { words, runbooks }
+        Self::naming(words, runbooks)
     }
 
     /// For a sentence that is already worded, such as one of the model, which knows no runbook.
     pub fn naming(words: String, runbooks: impl IntoIterator<Item = Suggestion>) -> Self {
-        let runbooks = runbooks.into_iter().collect();
-        Self { words, runbooks }
+        Self {
+            words: words.into(),
+            runbooks: runbooks.into_iter().collect(),
+        }
     }
 
     pub fn words(&self) -> &str {
@@ -93,7 +95,7 @@ impl AdvicePart for Advice {
         for suggestion in &self.runbooks {
             suggestion.words_into(runbooks);
         }
-        self.words.clone()
+        self.words.to_string()
     }
 }
 
@@ -143,30 +145,37 @@ impl Runbook {
     }
 }
 
+impl From<&Action> for Suggestion {
+    fn from(action: &Action) -> Self {
+        let mut command = Runbook::from(action).command();
+        let fields = action.fields();
+        for arg in action.spec().args {
+            let answers = arg.answers(&fields).into_iter();
+            command
+                .answers
+                .extend(answers.map(|answer| (arg.key, answer)));
+        }
+        command.arguments = action.to_string().split_off(action.spec().name.len());
+        command
+    }
+}
+
 impl Suggestion {
     /// The command of a runbook with these answers; only its name if they are not valid.
     pub fn answering<'a>(
         runbook: Runbook,
         answers: impl IntoIterator<Item = (&'static str, &'a str)>,
     ) -> Self {
-        let answers: Vec<(&'static str, &str)> = answers.into_iter().collect();
-        let Some(action) = runbook.with(answers.clone()) else {
+        let Some(action) = runbook.with(answers) else {
             return runbook.named();
         };
-        let mut arguments = action.to_string();
-        arguments.drain(..runbook.spec().name.len());
-        let mut command = Self {
-            arguments,
-            ..runbook.command()
+        let mut command = Self::from(&action);
+        // Only the operator fills in a placeholder such as `FILE`.
+        let is_placeholder = |(key, answer): &mut (&str, String)| {
+            let mut args = runbook.spec().args.iter();
+            args.any(|arg| arg.key == *key && arg.value == answer)
         };
-        for (key, answer) in answers {
-            // Only the operator fills in a placeholder such as `FILE`.
-            if command.arg(key).is_some_and(|arg| arg.value == answer) {
-                command.needs_form = true;
-            } else {
-                command.answers.push((key, answer.to_owned()));
-            }
-        }
+        command.needs_form |= command.answers.extract_if(.., is_placeholder).count() > 0;
         command
     }
 
@@ -269,7 +278,12 @@ impl Suggestion {
         Advice::naming(aim.run(self.line()), [self])
     }
 
-    /// The same for `rmqtop plan`.
+    /// The same without backticks, for the end of a line.
+    pub fn bare(self, aim: &Aim) -> Advice {
+        Advice::naming(aim.bare(Rmqtop::run(self.line())), [self])
+    }
+
+    /// Like `run`, for `rmqtop plan`.
     pub fn plan(self, aim: &Aim) -> Advice {
         Advice::naming(aim.quoted(Rmqtop::plan(self.line())), [self])
     }
@@ -315,7 +329,13 @@ mod tests {
     )]
     fn a_complete_command_plans_what_it_prints(#[case] command: Suggestion, #[case] line: &str) {
         assert_eq!(command.line(), line);
-        assert_eq!(command.action().unwrap().to_string(), line);
+        let action = command.action().unwrap();
+        assert_eq!(action.to_string(), line);
+        let again = Suggestion::from(&action);
+        assert_eq!(
+            (again.line().as_str(), again.action()),
+            (line, Some(action))
+        );
     }
 
     #[rstest]

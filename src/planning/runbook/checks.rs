@@ -11,7 +11,7 @@ pub use made::Checks;
 pub(in crate::runbook) use made::NOT_RUNNING;
 
 use super::judge::upgrade;
-use super::judge::{balancers, cluster, disk, fresh, joining, leaving, queues, rule};
+use super::judge::{balancers, cluster, disk, fresh, joining, leaving, queues, quorum, rule};
 use super::judgement::{Judgement, unknown};
 use super::next_step;
 use super::next_step::UsualStep;
@@ -104,9 +104,9 @@ checks! {
         => |target| cluster::no_alarms(target.model, target.now);
     /// Based on the report of the member that would stop.
     QUORUM "P5" Forbids(MEND) "no queue, stream or store loses its quorum"
-        => |target| cluster::not_critical(target.model, target.node, target.now);
+        => |target| quorum::not_critical(target.model, target.node, target.now);
     /// Based on the number of members.
-    MAJORITY "P6" Forbids(MEND) "a majority of members keeps running" => cluster::majority;
+    MAJORITY "P6" Forbids(MEND) "a majority of members keeps running" => quorum::majority;
     /// The blast radius names what only this member holds, and the tier requires a second confirmation.
     LOSSES "P7" Forbids(REPLICATE) "no queue has its only copy on the member" => leaving::losses;
     MIRRORS "P8" Warns "queues with their leader on this node have synchronised mirrors"

@@ -22,6 +22,7 @@ pub(super) mod policy;
 pub(super) mod power;
 pub(super) mod queue;
 pub(super) mod queues;
+pub(super) mod quorum;
 pub(super) mod replicas;
 pub(super) mod rule;
 pub(super) mod streams;

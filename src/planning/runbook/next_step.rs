@@ -183,6 +183,7 @@ pub(super) fn aiming(model: &Model, goal: impl Into<Advice>) -> Advice {
 #[doc(hidden)]
 impl Refused {
     /// The same refusal, with advice that leads somewhere.
+    #[must_use]
     pub fn with_next_step(mut self, aim: &Aim) -> Self {
         if self.instead.is_none() {
             self.instead = Some(self.step()(aim));
@@ -192,6 +193,7 @@ impl Refused {
 
     /// Adds the host's own command, if this starts a member whose host takes no commands from rmqtop.
     /// Nothing that stops a member is offered, because no check would guard it.
+    #[must_use]
     pub fn or_by_hand(mut self, action: &Action, model: &Model) -> Self {
         let host = action.node().and_then(|it| model.inventory.host_of(it));
         let Some(host) = host.filter(|it| !model.takes_commands(it)) else {

@@ -240,7 +240,7 @@ questions! { model, now;
 
     NotQuorumCritical as not_quorum_critical { node: NodeName }
         ("{} without {node}", QUORUM.title) or [SourceKind::Queues]
-        about [node], needs QUORUMS, cluster::not_critical(model, node, now);
+        about [node], needs QUORUMS, super::judge::quorum::not_critical(model, node, now);
     NoReplicas as no_replicas { node: NodeName }
         ("no quorum queue has a replica on {node}")
         about [node], needs QUEUES, queues::no_replicas(model.all_queues(now)?, node);
@@ -407,7 +407,7 @@ questions! { model, now;
         about [node], needs &[SourceKind::NodeRelease], upgrade::runs_release(model, node, release, members, now)?;
     QueuesKept as queues_kept { census: Census }
         ("no durable queue is gone or down, except those that the plan names")
-        about [], needs if census.len() == 0 { ALONE } else { QUEUES }, verification::queues_kept(census, model, now)?;
+        about [], needs if census.is_empty() { ALONE } else { QUEUES }, verification::queues_kept(census, model, now)?;
     ReplicasSpare as replicas_spare { node: NodeName, by: NodeName, which: ReplicaChoice }
         ("{by} reports a current majority without the replicas on {node}") from [Subject::Node(by.clone())]
         about [node], needs &[SourceKind::Replicas], replicas::spare(model.replicas_by(by, now)?, node, which);

@@ -110,7 +110,7 @@ pub(super) fn missing_permission(Asked { action, model, .. }: Asked<'_>) -> Opti
         ))
         .instead(
             grant
-                .map(|it| format!("grant it: {}", model.aim.bare(Rmqtop::run(it))))
+                .map(|action| advice!("grant it: {}", Suggestion::from(&action).bare(&model.aim)))
                 .unwrap_or_default(),
         )
     })

@@ -361,7 +361,7 @@ impl<'a> Target<'a> {
         };
         let startup = self.model.start_of(self.host, Program::Broker, self.now);
         match Runbook::fixing(diagnosis.fault) {
-            Some(runbook) => advice!("{runbook} {node}"),
+            Some(runbook) => runbook.on(node).into(),
             None => repairs::of_start(startup, &diagnosis),
         }
     }

@@ -128,7 +128,7 @@ fn streams_question(
     }
     let working = report.working_streams();
     let streams = census.filtered(|id| working.contains(id));
-    (streams.len() > 0).then(|| kept(streams))
+    (!streams.is_empty()).then(|| kept(streams))
 }
 
 /// Whether clients can connect, as the Overview says it.
@@ -154,7 +154,7 @@ pub(super) fn queues_kept(
     model: &Model,
     now: Moment,
 ) -> Result<Judgement, String> {
-    if census.len() == 0 {
+    if census.is_empty() {
         return census.gap.clone().map_or_else(
             || Ok(moot("there is no running durable queue to compare")),
             Err,

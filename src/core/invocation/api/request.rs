@@ -105,15 +105,18 @@ impl Request {
         Self::new(Method::Delete, path, None)
     }
 
+    #[must_use]
     pub fn needing(self, right: Right) -> Self {
         Self { right, ..self }
     }
 
+    #[must_use]
     pub fn disrupting(mut self, what: Disrupts) -> Self {
         self.disrupts.push(what);
         self
     }
 
+    #[must_use]
     pub fn repeatable(mut self) -> Self {
         self.is_repeatable = true;
         self

@@ -108,6 +108,7 @@ impl Window {
         (self.since..=self.until).contains(&at)
     }
 
+    #[must_use]
     pub fn widened(self, by: SignedDuration) -> Self {
         Self {
             since: self

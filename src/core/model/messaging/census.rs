@@ -51,6 +51,7 @@ impl Census {
     }
 
     /// A census of some of its queues.
+    #[must_use]
     pub fn filtered(&self, is_kept: impl Fn(&QueueId) -> bool) -> Self {
         let mut kept = Self::default();
         self.ids().filter(is_kept).for_each(|id| kept.add(id));
@@ -59,6 +60,10 @@ impl Census {
 
     pub fn len(&self) -> usize {
         self.vhosts.iter().map(|(_, names)| names.len()).sum()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
     }
 
     /// Leaves out what a journal has no room for.

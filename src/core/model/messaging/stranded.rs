@@ -23,6 +23,7 @@ pub enum Stranded {
 pub struct Survivors<'a>(BTreeSet<&'a NodeName>);
 
 impl<'a> Survivors<'a> {
+    #[must_use]
     pub fn without(mut self, lost: &[NodeName]) -> Self {
         self.0.retain(|node| !lost.contains(node));
         self

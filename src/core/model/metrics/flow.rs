@@ -273,6 +273,7 @@ impl Series {
     }
 
     /// The sum of two counters; one that is missing adds nothing.
+    #[must_use]
     pub fn plus(self, other: Self) -> Self {
         let (mut longer, shorter) = if self.0.len() < other.0.len() {
             (other, self)

@@ -8,8 +8,8 @@ pub(in crate::findings) mod unread;
 
 use super::vhost;
 use crate::action::Runbook;
+use crate::findings::certificate;
 use crate::findings::draft::{Draft, Root, Rule};
-use crate::findings::front::canary::certificate;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::collections::IntoTree;

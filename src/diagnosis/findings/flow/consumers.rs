@@ -4,7 +4,6 @@ use super::clients::{describe, whereabouts};
 use crate::action::Runbook;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
 use crate::findings::symptoms::{queue_label, seconds};
-use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::collections::IntoTree;
 use crate::model::flow::{ConsumingClient, QueueFlow};
@@ -52,9 +51,9 @@ fn finding(model: &Model, queue: &QueueFlow) -> Option<Draft> {
         count(held, "message"),
         seconds(idle)
     );
-    let connections: BTreeSet<String> = clients
+    let connections: BTreeSet<&str> = clients
         .iter()
-        .map(|client| quoted(client.connection.raw()))
+        .map(|client| client.connection.raw())
         .into_set();
     Some(
         Draft::new(Rule::Q22, Severity::Warning, queue.subject(), title)

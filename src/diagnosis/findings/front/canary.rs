@@ -3,7 +3,6 @@
 //! `certificate` adds S7 and S8, `trip` S9, and `limit` S11.
 //! A handshake that is stale or was never tried proves nothing.
 
-pub(in crate::findings) mod certificate;
 mod limit;
 mod port;
 pub(in crate::findings) mod trip;
@@ -11,6 +10,7 @@ pub(in crate::findings) mod trip;
 use super::balancer;
 use crate::advice;
 use crate::findings::broker::vhost;
+use crate::findings::certificate;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, Step, define_check};
 use crate::model::Model;
 use crate::model::balancer::Entrance;
@@ -139,7 +139,7 @@ fn failure<'m>(model: &'m Model, way: &CanaryPath, now: Moment) -> Option<&'m So
 }
 
 /// Whether clients are served without the load balancer on `host`.
-fn is_spared(model: &Model, host: &HostName, now: Moment) -> bool {
+pub(in crate::findings) fn is_spared(model: &Model, host: &HostName, now: Moment) -> bool {
     let others = answering(model, now);
     let mut others = others.iter().map(|(way, _)| way);
     let vips = &model.inventory.vips;
@@ -158,7 +158,7 @@ fn answering(model: &Model, now: Moment) -> Vec<(CanaryPath, String)> {
 }
 
 /// Every path that clients can take.
-fn ways(model: &Model) -> impl Iterator<Item = (CanaryPath, String)> {
+pub(in crate::findings) fn ways(model: &Model) -> impl Iterator<Item = (CanaryPath, String)> {
     let inventory = &model.inventory;
     let vips = inventory.vips.iter();
     let vips = vips.map(|vip| (CanaryPath::Vip(*vip), format!("the VIP {vip}")));

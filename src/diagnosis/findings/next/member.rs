@@ -45,7 +45,7 @@ fn by_state(model: &Model, node: &NodeView<'_>, now: Moment) -> Step {
     let start = services.ordering(&services.broker, "start");
     let start_app = services.tool("rabbitmqctl start_app");
     Step::Manual(match node.state {
-        NodeState::Unreachable => silent(model, node, host, now).into(),
+        NodeState::Unreachable => silent(model, node, host, now),
         NodeState::Starting | NodeState::Restarting => {
             return Step::Wait(advice!(
                 "wait for it to start ({} on {host} shows its progress); if that never comes, {}",

@@ -277,7 +277,7 @@ impl<'a> Loss<'a> {
                 ));
             }
         };
-        Step::Manual(step.into()).into()
+        Step::Manual(step).into()
     }
 
     /// How to give the dead letters a route.

@@ -324,9 +324,7 @@ pub(crate) fn curable(target: Target<'_>) -> Judgement {
             yes(words)
         }
         StartFault::Other => warning(words),
-        StartFault::Cookie => no(words).instead(Advice::from(
-            Runbook::CookieAlign.command().word(&target.node),
-        )),
+        StartFault::Cookie => no(words).instead(Advice::from(Runbook::CookieAlign.on(target.node))),
         StartFault::Tables
         | StartFault::Leader
         | StartFault::DiskFull

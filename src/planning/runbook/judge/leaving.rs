@@ -68,7 +68,7 @@ pub(crate) fn replicas(target: Target<'_>) -> Judgement {
     let Target { model, now, .. } = target;
     let impact = model.removal_impact(target.node, now);
     if !impact.stranded.is_empty() {
-        let mut instead = super::cluster::others_first(model, target.node, now);
+        let mut instead = super::quorum::others_first(model, target.node, now);
         if target.state == NodeState::Unreachable {
             instead = advice!(
                 "{}; if hosts are lost for good, {} saves those queues",

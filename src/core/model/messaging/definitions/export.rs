@@ -92,6 +92,7 @@ impl Export {
     }
 
     /// Without other virtual hosts, and without what belongs to none.
+    #[must_use]
     pub fn only_of(mut self, vhost: &str) -> Self {
         for (part, rows) in &mut self.0 {
             let key = if part == "vhosts" { "name" } else { "vhost" };

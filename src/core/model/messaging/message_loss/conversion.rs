@@ -229,6 +229,7 @@ impl Topology {
 
     /// Only the two queues of a migration's move, each with its messages. Only their limits can stop a
     /// message: a TTL does to it what it did in the old queue.
+    #[must_use]
     pub fn of_move(
         &self,
         (vhost, migration): (&VhostName, &QueueMigration),

@@ -36,10 +36,6 @@ pub enum Goal {
 }
 
 impl Goal {
-    #[expect(
-        clippy::trivially_copy_pass_by_ref,
-        reason = "serde passes a reference"
-    )]
     pub fn is_quorum(&self) -> bool {
         *self == Self::Quorum
     }

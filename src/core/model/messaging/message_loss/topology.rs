@@ -38,6 +38,7 @@ impl Load {
     };
 
     /// Both together.
+    #[must_use]
     pub fn and(self, other: Self) -> Self {
         let sum = |one: Option<u64>, other: Option<u64>| Some(one?.saturating_add(other?));
         Self {
@@ -47,6 +48,7 @@ impl Load {
     }
 
     /// This many of the messages, taken to be of average size.
+    #[must_use]
     pub fn part(self, messages: u64) -> Self {
         let bytes = self.bytes.zip(self.messages).and_then(|(bytes, all)| {
             let share = u128::from(bytes) * u128::from(messages);

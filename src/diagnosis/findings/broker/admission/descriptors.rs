@@ -167,14 +167,12 @@ fn holder<'m>(model: &'m Model, node: &NodeName, now: Moment) -> Option<(&'m Sho
 
 fn raising(model: &Model, host: &HostEntry, node: &NodeName, limit: u64) -> Advice {
     let (on, limit) = (&host.name, limit.saturating_mul(2).max(USUAL_LIMIT));
-    match &host.services.containers.broker {
-        Some(name) => {
-            advice!("recreate the container {name} on {on} with `--ulimit nofile={limit}`")
-        }
-        None => advice!(
-            "set `LimitNOFILE={limit}` under `[Service]` with `systemctl edit {}` on {on}, then {}",
-            host.services.broker,
-            crate::findings::next::on_member(model, Runbook::RestartNode, node)
-        ),
+    if let Some(name) = &host.services.containers.broker {
+        return advice!("recreate the container {name} on {on} with `--ulimit nofile={limit}`");
     }
+    advice!(
+        "set `LimitNOFILE={limit}` under `[Service]` with `systemctl edit {}` on {on}, then {}",
+        host.services.broker,
+        crate::findings::next::on_member(model, Runbook::RestartNode, node)
+    )
 }

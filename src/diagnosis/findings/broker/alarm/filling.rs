@@ -134,7 +134,7 @@ impl<'a> Sizes<'a> {
         let (queue, _) = self.0.first()?;
         let (name, figures) = (&queue.name, queue.figures);
         if queue.queue_type == Some(QueueType::Stream) {
-            return Some(retention(model, queue).into());
+            return Some(retention(model, queue));
         }
         if figures.unacknowledged > figures.ready {
             return Some(advice!(

@@ -212,25 +212,30 @@ fn looping(
     } else {
         aside
     };
-    let user = queue
-        .clients()
-        .first()
-        .and_then(|client| client.user.as_ref());
+    [cause.then(aside)]
+        .into_iter()
+        .chain(keep_out(model, queue))
+        .collect()
+}
+
+/// How to stop the consumer of a queue from here.
+fn keep_out(model: &Model, queue: &QueueFlow) -> Option<Cause> {
+    let user = queue.clients().first()?.user.as_ref()?;
     // rmqtop itself must still get in.
-    let user = user.filter(|user| model.user.last().is_some_and(|own| own.name != **user));
-    let keep_out = user.zip(closing(model, queue)).map(|(user, close)| {
-        let limit = |most| {
-            let command = Runbook::ConnectionLimit.command().word(most);
-            command.option("user", user.raw()).run(&model.aim).words().to_owned()
-        };
-        Cause::from(format!(
-            "to stop it from here, with every other client of its user: {}, then {}; {} lets them in again",
-            limit("0"),
-            close.words(),
-            limit("none")
-        ))
-    });
-    [cause.then(aside)].into_iter().chain(keep_out).collect()
+    if model.user.last()?.name == *user {
+        return None;
+    }
+    let limit = |most: &str| {
+        let command = Runbook::ConnectionLimit.command().word(most);
+        command.option("user", user.raw()).run(&model.aim)
+    };
+    Some(Cause::from(format!(
+        "to stop it from here, with every other client of its user: {}, then {}; {} lets them in \
+         again",
+        limit("0").words(),
+        closing(model, queue)?.words(),
+        limit("none").words()
+    )))
 }
 
 /// Whether the logs show that connections like those of its consumers keep ending without being closed.

@@ -136,14 +136,9 @@ pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refused> {
         );
     }
     let Some(report) = model.vhost_report(&vhost) else {
-        return checks.refuse(
-            model.vhost_gap(&vhost),
-            advice!(
-                "its messages must be counted first: give yourself permissions in it, or start \
-                 it with {}",
-                Runbook::VhostStart.named()
-            ),
-        );
+        let first = "its messages must be counted first: give yourself permissions in it";
+        let instead = advice!("{first}, or start it with {}", Runbook::VhostStart.named());
+        return checks.refuse(model.vhost_gap(&vhost), instead);
     };
     let mut queues: Vec<(&QueueName, Option<u64>)> = report
         .queues

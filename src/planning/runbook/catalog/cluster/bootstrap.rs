@@ -153,7 +153,7 @@ fn first<'b, 'a>(
         );
         let instead = advice!(
             "let the cluster forget it first: {}",
-            Runbook::Forget.command().word(&lost.node)
+            Runbook::Forget.on(lost.node)
         );
         return checks.refuse(reason, instead);
     }

@@ -72,11 +72,8 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
             };
             files.extend(own.iter().map(|it| file_fits(asked, on, it)));
             handshakes.extend(own.iter().map(|it| shakes_hands(on, it)));
-            let is_so = !step.already.is_empty()
-                && step
-                    .already
-                    .iter()
-                    .all(|it| it.evaluate(model, now).holds());
+            let holds = |question: &Question| question.evaluate(model, now).holds();
+            let is_so = !step.already.is_empty() && step.already.iter().all(holds);
             if program == Program::Haproxy && !is_so {
                 configs.push(front::accepts(model, on, Front::Haproxy, now));
                 effects.extend(service::effects(
@@ -168,7 +165,12 @@ fn file_fits(asked: Asked<'_>, on: &HostName, listener: &TlsListener) -> Judgeme
             listener.port
         ));
     };
-    let then = |step: String| format!("{step}, then {}", asked.model.aim.run(asked.action));
+    let then = |step: String| {
+        advice!(
+            "{step}, then {}",
+            Suggestion::from(asked.action).run(&asked.model.aim)
+        )
+    };
     let renew = || {
         then(format!(
             "put a valid certificate and its key in place of {file} on {on}"

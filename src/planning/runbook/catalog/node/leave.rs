@@ -230,7 +230,7 @@ pub(in crate::runbook) fn keep_streams(
     } else {
         advice!(
             "give them another one: {}",
-            Runbook::QuorumGrow.command().word(target.through())
+            Runbook::QuorumGrow.on(target.through())
         )
     };
     let streams = some(&impact.streams);

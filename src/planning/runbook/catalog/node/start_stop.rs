@@ -247,10 +247,7 @@ pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refused> {
             "before RabbitMQ 3.8.12, maintenance mode is missing or can empty mirrored queues";
         return checks.refuse(
             reason,
-            advice!(
-                "stop its app: {}",
-                Runbook::StopApp.command().word(&target.node)
-            ),
+            advice!("stop its app: {}", Runbook::StopApp.on(target.node)),
         );
     } else {
         checks.of_stop(target, NOT_RUNNING);

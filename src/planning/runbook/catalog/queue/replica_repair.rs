@@ -257,9 +257,9 @@ impl<'a> Repair<'a> {
         } else {
             waiting(
                 self.target.model,
-                format!(
+                advice!(
                     "wait until they have a leader and have caught up, then {}",
-                    self.target.model.aim.run(self.target.action)
+                    Suggestion::from(self.target.action).run(&self.target.model.aim)
                 ),
             )
         };
@@ -284,7 +284,7 @@ impl<'a> Repair<'a> {
                 Ok(it) if it.is_running() && it.draining() => {
                     Runbook::Revive.on(away).run(&model.aim)
                 }
-                Ok(it) if !it.is_running() => it.first().into(),
+                Ok(it) if !it.is_running() => it.first(),
                 Ok(_) | Err(_) => advice!("see {}", model.aim.quoted(Rmqtop::Check)),
             };
             return advice!(

@@ -222,10 +222,10 @@ fn settings(site: &mut Site<'_>, name: &QueueName) -> Result<Settings, Refused> 
             ("priority", &priority),
             ("vhost", site.vhost.0.raw()),
         ];
-        let shield = Runbook::PolicySet.with(answers).map(|it| {
-            format!(
+        let shield = Runbook::PolicySet.with(answers).map(|action| {
+            advice!(
                 "give taps a policy of their own: {}",
-                model.aim.bare(Rmqtop::run(it))
+                Suggestion::from(&action).bare(&model.aim)
             )
         });
         return site.checks.refuse(

@@ -225,12 +225,12 @@ fn crashed(
     loss::weigh(
         &mut site.checks,
         &NO_SIDE_LOSS,
-        answer.instead(format!(
+        answer.instead(advice!(
             "first try: {}",
-            site.target
-                .model
-                .aim
-                .bare(Rmqtop::run(format!("restart-app {home}")))
+            Runbook::RestartApp
+                .command()
+                .word(home)
+                .bare(&site.target.model.aim)
         )),
         consent,
     );

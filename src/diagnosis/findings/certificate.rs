@@ -1,7 +1,7 @@
 //! Owns the findings about certificates: S7 (one is not valid now) and S8 (one expires soon). The hosts, the
 //! canary and rmqtop's own requests show them. Many listeners share a certificate, so each finding covers all.
 
-use super::{is_spared, ways};
+use super::front::canary::{is_spared, ways};
 use crate::action::Runbook;
 use crate::advice;
 use crate::findings::broker::admission;
@@ -61,7 +61,7 @@ fn note<K: Ord>(places: &mut BTreeMap<K, Vec<Place>>, key: K, place: Place) {
 }
 
 /// Whether the load balancers lead to a port of this member whose certificate is not valid.
-pub(in crate::findings) fn keeps_out(model: &Model, node: &NodeName, now: Moment) -> bool {
+pub(super) fn keeps_out(model: &Model, node: &NodeName, now: Moment) -> bool {
     let host = model.inventory.host_of(node).into_iter();
     let own = host.flat_map(|host| model.tls_listeners(&host.name, now));
     let mut lapsed = own.filter(|it| it.program == Program::Broker && lapse_of(it, now).is_some());
