@@ -2,10 +2,10 @@
 
 pub(super) mod admission;
 pub(super) mod alarm;
-pub(super) mod capacity;
 mod hogs;
 pub(super) mod logins;
 pub(super) mod member;
+pub(super) mod near_limits;
 pub(super) mod partition;
 pub(super) mod release;
 pub(super) mod renamed;

@@ -212,7 +212,7 @@ fn needs_clients(model: &Model, now: Moment) -> bool {
         .nodes()
         .any(|(_, node)| admission::is_crowded(model, node, now))
         || admission::denials::needs_limits(model, now)
-        || super::broker::capacity::needs_connections(model, now)
+        || super::broker::near_limits::needs_connections(model, now)
         || super::front::balancer::door::closed(model, now).is_some()
         || (model.connection_count(now) <= Some(FEW)
             && (symptoms::lagging::needs_connections(model, now)

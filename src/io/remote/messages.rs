@@ -16,11 +16,11 @@ mod operations;
 mod parking;
 mod passing;
 mod properties;
-mod publication;
 mod publisher;
 mod relay;
 mod scanning;
 mod short_strings;
+mod single_publish;
 mod source;
 mod tap;
 

@@ -1,11 +1,11 @@
 //! Owns the table of queues: each queue's leader, online replicas and messages. There may be a hundred
 //! thousand queues. `detail` shows one.
 
+mod consumers_and_routes;
 mod detail;
 pub(super) mod group;
-mod neighbours;
 
-pub(super) use neighbours::link;
+pub(super) use consumers_and_routes::link;
 
 use super::super::list::{Listing, Loaded};
 use super::super::scene::Scene;

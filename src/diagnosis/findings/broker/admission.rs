@@ -2,8 +2,8 @@
 //! server is taken out, then the member is repaired, and then S3 says to put the server back.
 
 pub(in crate::findings) mod denials;
-pub(in crate::findings) mod descriptors;
 mod grant;
+pub(in crate::findings) mod out_of_descriptors;
 pub(in crate::findings) mod unread;
 
 use super::vhost;
@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 /// The finding that says why this member turns away the clients of its load balancers.
 pub(in crate::findings) fn root(model: &Model, node: &NodeName, now: Moment) -> Option<Root> {
     let own = |rule| Some(Root::new(rule, Subject::Node(node.clone())));
-    if descriptors::shortage(model, node, now).is_some() {
+    if out_of_descriptors::shortage(model, node, now).is_some() {
         own(Rule::S15)
     } else if !vhost::down_on(model, node, now).is_empty() {
         own(Rule::Q6)
@@ -36,7 +36,7 @@ pub(in crate::findings) fn root(model: &Model, node: &NodeName, now: Moment) -> 
 
 /// Whether a finding needs to know who holds the connections of this member.
 pub(in crate::findings) fn is_crowded(model: &Model, node: &NodeName, now: Moment) -> bool {
-    descriptors::shortage(model, node, now).is_some()
+    out_of_descriptors::shortage(model, node, now).is_some()
         || denials::full_node(model, node, now).is_some()
 }
 

@@ -8,7 +8,7 @@ use super::passing::{Moved, Transfer};
 use super::scanning::Scan;
 use super::short_strings::StandIns;
 use super::source::Source;
-use super::{CLOSE, Ended, ended, late, looking, publication, tap};
+use super::{CLOSE, Ended, ended, late, looking, single_publish, tap};
 use crate::guard::Permit;
 use crate::invocation::messages::{MessageCall, MessageMove, STOPPED};
 use crate::invocation::scan::{MessageImport, MessageScan, NewQueue};
@@ -73,7 +73,7 @@ impl<'a> Operation<'a> {
             }
             MessageCall::Publish(call) => {
                 let channel = open.channel.insert(connection.create_channel().await?);
-                publication::publish((connection, channel), call, self.stand_ins).await?;
+                single_publish::publish((connection, channel), call, self.stand_ins).await?;
                 self.printed.send_modify(|text| {
                     text.push_str("the broker confirmed the message, and did not return it\n");
                 });

@@ -3,7 +3,7 @@
 
 use super::super::super::modal::detail::Page;
 use super::super::super::theme::Role;
-use super::{Queues, kind, listed, neighbours};
+use super::{Queues, consumers_and_routes, kind, listed};
 use crate::findings::draft::Why;
 use crate::findings::explain_undrained;
 use crate::model::broker::{QueueRow, QueueType};
@@ -53,7 +53,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     page.spread();
     if let Some((reading, report)) = reading.zip(report) {
         age(page, reading);
-        neighbours::write(page, row, report);
+        consumers_and_routes::write(page, row, report);
     } else {
         say_why(page, listed, reading);
     }
