@@ -1,6 +1,5 @@
-//! The parsers of rmqtop. They use no other room and no crate, so the targets build without the rest.
+//! The parsers of rmqtop. They use no other module and only one crate, so the targets build without the rest.
 
-#[expect(dead_code, reason = "only the lints use some of it")]
 #[path = "../../src/core"]
 mod rooms {
     pub mod syntax;
