@@ -19,12 +19,9 @@ use crate::runbook::plan::Step;
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tokio::time::timeout;
 
 /// How long a host may take, including the connection to it.
 const LIMIT: Duration = crate::remote::SLOW_HOST;
-/// How long an alert waits for the runs of other machines: the readings that it rests on age meanwhile.
-const GLANCE: Duration = Duration::from_secs(2);
 
 /// The copies on the hosts of a cluster.
 #[derive(Debug, Default)]
@@ -32,7 +29,7 @@ pub struct HostCopies {
     /// Each run that a host knows.
     pub runs: BTreeMap<RunId, Abroad>,
     /// The runs that hold the lock on a host.
-    holders: BTreeSet<RunId>,
+    pub(super) holders: BTreeSet<RunId>,
     /// The hosts that answered.
     pub answered: Vec<HostName>,
     /// The hosts that did not answer, each with the reason.
@@ -114,27 +111,6 @@ impl Engine {
     /// Asks every host for its copies, or for those of one run.
     pub async fn copies(&self, of: Option<&RunId>) -> HostCopies {
         HostCopies::over(&self.links, of).await
-    }
-
-    /// The unfinished runs that hold the lock on one of the hosts that are `asked`.
-    pub async fn under_way_elsewhere(&self, asked: impl Fn(&HostName) -> bool) -> Vec<RunRecord> {
-        let mut links = self.links.clone();
-        links.retain(|host, _| asked(host));
-        let ask = async {
-            // No run has this id, so the hosts name only the holders of their locks.
-            let held = HostCopies::over(&links, Some(&RunId("none".to_owned()))).await;
-            let copies = held
-                .holders
-                .iter()
-                .map(|run| HostCopies::over(&links, Some(run)));
-            join_all(copies).await
-        };
-        let found = timeout(GLANCE, ask).await.unwrap_or_default();
-        let runs = found.iter().flat_map(|found| found.runs.values());
-        let records = runs
-            .filter(|abroad| abroad.goes_on)
-            .filter_map(|abroad| abroad.record().ok());
-        records.filter(|record| !record.is_finished()).collect()
     }
 
     /// Reads the run from the most up-to-date journal: the local one, or a copy on a host.
@@ -248,7 +224,7 @@ impl Engine {
 }
 
 impl HostCopies {
-    async fn over(links: &Links, of: Option<&RunId>) -> Self {
+    pub(super) async fn over(links: &Links, of: Option<&RunId>) -> Self {
         let read = Read::Journals { of: of.cloned() };
         let asked = links.iter().map(|(host, link)| {
             let read = &read;
