@@ -86,6 +86,7 @@ pub(super) const CHECK: Check = define_check! {
         impact: "Each crash drops its consumers and its transient messages",
         needs: "The brokers' logs: over SSH, or with `check --broker-log`.",
         next: "Read the crash report in `rmqtop logs`. If the host is not at fault, try restart-app. As a last resort, queue-redeclare replaces the queue.",
+        plans: [RestartApp, QueueRedeclare],
         origin: "RabbitMQ's log: Restarting crashed queue.",
     }
 };

@@ -33,6 +33,7 @@ pub(super) const CHECK: Check = define_check! {
         needs: "The list of queues. A replica that runs but lags shows only over SSH, and is looked for \
             only while another one is offline.",
         next: "replica-repair NODE replaces them from the other members.",
+        plans: [ReplicaRepair],
         origin: "Seen on RabbitMQ 3.10 and 4.3 with a damaged segment file.",
     }
 };

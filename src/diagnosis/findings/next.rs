@@ -12,11 +12,13 @@ pub(super) use cut_off::needs_ports;
 pub(super) use front::{order, service_runbook};
 
 use super::draft::{Draft, Rule, Severity, Step, Trait};
+use super::rule::Definition;
 use crate::action::Runbook;
 use crate::advice;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::moment::Moment;
+use crate::runbook::advice::Advice;
 
 /// Gives a step to each root cause that needs one.
 pub(super) fn add(model: &Model, findings: &mut [Draft], now: Moment) {
@@ -59,7 +61,7 @@ fn step(model: &Model, finding: &Draft, all: &[Draft], now: Moment) -> Option<St
     } else {
         of_rule(model, finding.rule).or_else(|| front::step(model, finding, all, now))
     };
-    own.or_else(|| Some(in_general(finding.rule.definition()?.next).into()))
+    own.or_else(|| Some(in_general(finding.rule.definition()?).into()))
 }
 
 /// The step that depends only on the rule.
@@ -143,10 +145,11 @@ fn kills(finding: &Draft) -> bool {
 }
 
 /// The manual's advice for a kind of finding, as the end of a sentence.
-fn in_general(advice: &str) -> String {
-    let mut letters = advice.trim_end_matches('.').chars();
+fn in_general(rule: &Definition) -> Advice {
+    let mut letters = rule.next.trim_end_matches('.').chars();
     let first = letters.next().map(|it| it.to_ascii_lowercase());
-    first.into_iter().chain(letters).collect()
+    let runbooks = rule.plans.iter().copied().map(Runbook::named);
+    Advice::naming(first.into_iter().chain(letters).collect(), runbooks)
 }
 
 impl Draft {
@@ -165,5 +168,31 @@ impl Draft {
     /// Its runbook, as the step that other findings borrow.
     fn run_step(&self, model: &Model) -> Option<Step> {
         Some(Step::Run(self.command()?, model.aim.clone()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Runbook, in_general};
+    use crate::findings::ALL_CHECKS;
+    use strum::IntoEnumIterator;
+
+    #[test]
+    fn a_rules_own_advice_has_the_runbooks_that_it_names() {
+        for rule in ALL_CHECKS.iter().flat_map(|check| check.rules) {
+            let advice = in_general(rule);
+            let words: Vec<&str> = rule
+                .next
+                .split([' ', '`', '(', ')', ',', '.', ';', ':'])
+                .collect();
+            for runbook in Runbook::iter() {
+                let name = runbook.spec().name;
+                let is_named = words.contains(&name);
+                let has_key = advice.runbooks().contains(&runbook.named());
+                // A name without a hyphen may be an English word.
+                let is_english = is_named && !name.contains('-');
+                assert!(is_named == has_key || is_english, "{name}: {}", rule.next);
+            }
+        }
     }
 }

@@ -37,6 +37,7 @@ pub(super) const CHECK: Check = define_check! {
         needs: "The management API, and a user who may see the queues.",
         next: "Bring back the member that is missing; if it runs, replica-repair NODE replaces its \
             replicas. Until then, do not stop another one.",
+        plans: [ReplicaRepair],
         origin: "RabbitMQ documentation, Quorum Queues: fault tolerance.",
     }
     Q3 [] {
@@ -55,6 +56,7 @@ pub(super) const CHECK: Check = define_check! {
         needs: "The management API with statistics, and a release before 4.0.",
         next: "Run `mirror-sync` at a quiet time: the queue is blocked while it copies. The mirrors also \
             catch up once consumers have taken the older messages.",
+        plans: [MirrorSync],
         origin: "RabbitMQ 3.13 documentation, Classic Queue Mirroring: unsynchronised mirrors.",
     }
 };

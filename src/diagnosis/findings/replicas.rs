@@ -24,6 +24,7 @@ pub(super) const CHECK: Check = define_check! {
         impact: "They work, but stop if either replica does: a majority of two is two",
         needs: "The list of queues.",
         next: "quorum-grow NODE adds replicas on that member.",
+        plans: [QuorumGrow],
         origin: "RabbitMQ documentation, Quorum Queues: replica management.",
     }
     Q10 [ByMemberRun] {
@@ -32,6 +33,7 @@ pub(super) const CHECK: Check = define_check! {
             majority, no stream can elect a new leader",
         needs: "SSH to the brokers. It is checked every two minutes while there are streams.",
         next: "quorum-grow NODE adds the member back to the coordinator.",
+        plans: [QuorumGrow],
         origin: "Seen on RabbitMQ 3.12 to 4.1 after a member was reset and joined again.",
     }
     Q23 [ByMemberRun] {
@@ -39,6 +41,7 @@ pub(super) const CHECK: Check = define_check! {
         impact: "If that node wins an election, it evicts the members, and no stream can be read",
         needs: "SSH to the brokers. It is checked every two minutes while there are streams.",
         next: "forget NODE removes its vote.",
+        plans: [Forget],
         origin: "Seen on RabbitMQ 4.3 after a member was reset.",
     }
     Q24 [Queues] {
@@ -53,6 +56,7 @@ pub(super) const CHECK: Check = define_check! {
         impact: "They stop with the member that has the replica, and are lost if its disk fails",
         needs: "The list of queues, and at least three members.",
         next: "quorum-grow NODE adds replicas on that member; run it for two members.",
+        plans: [QuorumGrow],
         origin: "RabbitMQ documentation, Quorum Queues: controlling the initial replication factor.",
     }
 };

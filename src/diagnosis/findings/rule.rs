@@ -2,6 +2,7 @@
 //! `findings::drafts`, the console and the timeline ask a rule for its traits.
 
 use super::{ALL_CHECKS, Severity};
+use crate::action::Runbook;
 use crate::model::observation::SourceKind;
 use std::cmp::Ordering;
 
@@ -58,6 +59,8 @@ pub struct Definition {
     pub(super) impact: &'static str,
     /// What to do or check first.
     pub next: &'static str,
+    /// The runbooks that `next` names.
+    pub(super) plans: &'static [Runbook],
 }
 
 /// Makes a `Check` with its rules. `impact` is one sentence without its full stop; `more` follows it in
@@ -65,7 +68,8 @@ pub struct Definition {
 macro_rules! define_check {
     (look: $look:expr, reads: $reads:expr, $($rule:ident [$($trait:ident),*] {
         title: $title:literal, impact: $impact:literal, $(more: $more:literal,)?
-        needs: $needs:literal, next: $next:literal, origin: $origin:literal,
+        needs: $needs:literal, next: $next:literal, $(plans: [$($plan:ident),+],)?
+        origin: $origin:literal,
     })+) => {
         $crate::findings::Check {
             look: $look,
@@ -75,6 +79,7 @@ macro_rules! define_check {
                 traits: &[$($crate::findings::rule::Trait::$trait),*],
                 impact: $impact,
                 next: $next,
+                plans: &[$($($crate::action::Runbook::$plan),+)?],
             }),+],
             finds: &[$($crate::findings::Explanation {
                 id: stringify!($rule),

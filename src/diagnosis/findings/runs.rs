@@ -52,6 +52,7 @@ pub(super) const CHECK: Check = define_check! {
         impact: "The settings of that policy still apply to it",
         needs: "The management API, and the journal of the run that deleted the policy.",
         next: "Change any policy of its virtual host with policy-set; the broker then applies all anew.",
+        plans: [PolicySet],
         origin: "Seen on RabbitMQ 3.10.8, after a restart of the whole cluster.",
     }
 };

@@ -26,6 +26,7 @@ pub(super) const CHECK: Check = define_check! {
         needs: "The list of queues, and the members.",
         next: "From 3.12, recover-lost-node --fenced lets them continue. Before that, a host must join \
             under the name of a lost one: rejoin NODE.",
+        plans: [RecoverLostNode, Rejoin],
         origin: "RabbitMQ documentation, Quorum Queues: availability. Seen on 3.10.8 and 4.3.6.",
     }
     Q18 [] {
@@ -34,6 +35,7 @@ pub(super) const CHECK: Check = define_check! {
         more: "Their messages are only on the disks of those nodes.",
         needs: "The list of queues, and the members.",
         next: "queue-delete frees their names; it does not touch those disks.",
+        plans: [QueueDelete],
         origin: "Seen on RabbitMQ 4.3.6 after force_standalone_khepri_boot.",
     }
 };

@@ -105,7 +105,7 @@ impl App {
                 None => Availability::Disabled(self.lacks_row(command)),
             },
             Command::Fix => {
-                Availability::when(self.fix(now).is_some(), "no finding here names a runbook")
+                Availability::when(self.fix(now).is_some(), "there is no fix to plan here")
             }
             Command::Plan => Availability::when(self.aside.is_some(), "there is no plan to reopen"),
             Command::Undo => Availability::when(

@@ -28,6 +28,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API of any member.",
         next: "Empty the queues that the finding names: their consumers, queue-export --remove and \
             queue-purge all work during an alarm. If something else fills the member, the finding says what.",
+        plans: [QueueExport, QueuePurge],
         origin: "RabbitMQ documentation, Memory and Disk Alarms.",
     }
     D11 [] {

@@ -34,6 +34,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
             service is down, it is starting, it keeps restarting, or it hangs.",
         next: "If its host does not answer, bring the host back first. Then start-node NODE if its service \
             is down, or start-app NODE if only the app is stopped.",
+        plans: [StartNode, StartApp],
         origin: "RabbitMQ documentation, Clustering: node failure handling.",
     }
     N2 [Member, ShowsReach, ByMemberRun] {
@@ -44,6 +45,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API; before RabbitMQ 3.11.19 and 3.12.1 also SSH, because the API does not \
             report it there.",
         next: "revive NODE ends maintenance; so does a restart.",
+        plans: [Revive],
         origin: "RabbitMQ documentation, Upgrading: maintenance mode.",
     }
     N4 [Member, ShowsReach, ByMemberRun] {
@@ -54,6 +56,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API of the node itself and of another member.",
         next: "Take it out of the load balancers. Then join NODE if it is blank, or rejoin NODE if it \
             still counts itself as a member; both delete its data.",
+        plans: [Join, Rejoin],
         origin: "RabbitMQ documentation, Clustering: resetting and removing nodes.",
     }
     N10 [Member, ByMemberRun] {
@@ -62,6 +65,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         more: "Its clients are refused, or publish where nobody consumes.",
         needs: "SSH to its host, unless its management API accepts the login.",
         next: "rejoin NODE moves its data aside, and makes it a member again.",
+        plans: [Rejoin],
         origin: "Seen on RabbitMQ 4.2.5 (rabbitmq-server#14748), and after a lost disk.",
     }
     N5 [ShowsReach, ByPartition] {
@@ -72,6 +76,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API of a running member, or SSH to the hosts if none is running.",
         next: "start-cluster starts what can be started. If hosts are lost for good, recover-lost-node \
             --fenced continues without them.",
+        plans: [StartCluster, RecoverLostNode],
         origin: "RabbitMQ documentation, Quorum Queues: availability; Metadata Store.",
     }
 };

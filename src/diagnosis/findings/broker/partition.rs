@@ -35,6 +35,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
             D16.",
         next: "Choose the side to keep, and run recover-partition: the members of the other side restart, \
             and take over the data of the side that stays.",
+        plans: [RecoverPartition],
         origin: "RabbitMQ documentation, Clustering and Network Partitions.",
     }
 };

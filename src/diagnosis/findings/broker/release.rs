@@ -24,6 +24,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API of every member.",
         next: "Finish the upgrade, one member at a time (drain NODE, new package, restart-node NODE). \
             Enable the feature flags afterwards: a later upgrade needs them.",
+        plans: [Drain, RestartNode],
         origin: "RabbitMQ documentation, Upgrading: rolling upgrades; Feature Flags.",
     }
     N9 [] {

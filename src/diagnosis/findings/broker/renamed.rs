@@ -17,6 +17,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "SSH to its host.",
         next: "Take its server out (lb-server NAME maint). Then restore the host's name, or set NODENAME \
             in rabbitmq-env.conf, and restart the service: the member's data is still there.",
+        plans: [LbServer],
         origin: "RabbitMQ documentation, Clustering: hostname changes.",
     }
 };

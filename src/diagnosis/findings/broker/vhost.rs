@@ -25,6 +25,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API of the member itself.",
         next: "Take its server out. The member's log says why the virtual host stopped; then vhost-start \
             VHOST.",
+        plans: [VhostStart],
         origin: "RabbitMQ documentation, Monitoring: check_virtual_hosts.",
     }
 };

@@ -23,6 +23,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         impact: "Publishers that use confirms get a nack; the messages of the others are lost",
         needs: "The management API with statistics.",
         next: "Let consumers catch up, move messages away (queue-move), or raise the limit (policy-set).",
+        plans: [QueueMove, PolicySet],
         origin: "RabbitMQ documentation, Queue Length Limit: overflow behaviour.",
     }
     Q14 [Late] {
@@ -31,6 +32,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API with statistics.",
         next: "Declare and bind the target of its dead letter exchange (queue-declare, bind), or make room there. The queue \
             tries again within three minutes. Do not change `dead-letter-strategy`: that deletes them.",
+        plans: [QueueDeclare],
         origin: "RabbitMQ documentation, Quorum Queues: at-least-once dead lettering.",
     }
 };

@@ -20,6 +20,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         impact: "At the limit the client cannot open another channel, and each one costs the broker memory",
         needs: "The management API with statistics. At most 5000 connections.",
         next: "Make the client close or reuse its channels. connection-close frees them until then.",
+        plans: [ConnectionClose],
         origin: "RabbitMQ documentation, Channels: channel leaks.",
     }
     D24 [Late] {
@@ -28,6 +29,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API with statistics.",
         next: "Make the client keep its connection; the brokers' logs name its user. connection-limit 0 \
             --user USER keeps all clients of that user out meanwhile.",
+        plans: [ConnectionLimit],
         origin: "Alert rules of the RabbitMQ cluster operator: HighConnectionChurn.",
     }
 };

@@ -21,6 +21,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         impact: "The messages that it holds reach no other consumer",
         needs: "The management API with statistics, and consumers that use AMQP 0-9-1.",
         next: "Restart that client, or close its connection (connection-close); either requeues what it holds. Give it a prefetch limit.",
+        plans: [ConnectionClose],
         origin: "RabbitMQ documentation, Consumer Prefetch.",
     }
 };

@@ -41,6 +41,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The statistics of at most 2000 queues.",
         next: "Stop the consumer, set the message aside with queue-move --limit 1, and start it again. Let \
             it reject such messages without requeueing them.",
+        plans: [QueueMove],
         origin: "RabbitMQ documentation, Quorum Queues: poison message handling.",
     }
     Q7 [] {

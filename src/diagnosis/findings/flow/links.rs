@@ -23,6 +23,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
             shovel that has vanished needs the tag `policymaker`.",
         next: "Fix what the error points to: the address, login or queue at the other end. A link retries \
             by itself; link-restart NAME does it now.",
+        plans: [LinkRestart],
         origin: "RabbitMQ documentation, Shovel and Federation: monitoring.",
     }
 };

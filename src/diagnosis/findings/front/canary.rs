@@ -38,6 +38,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         next: "On a client's machine, look up the VIP's MAC address (ip neigh) and compare it with the \
             holder's. A router or client may have cached the previous holder: vip-move triggers new \
             gratuitous ARPs.",
+        plans: [VipMove],
         origin: "RFC 5798, 8.1: the VIP depends on ARP; the canary compares the paths.",
     }
     D20 [Path] {
@@ -67,6 +68,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
             on this machine.",
         next: "Put a valid certificate where TLS ends, in HAProxy or in the brokers; then \
             certificate-reload. Check the intermediate certificates too.",
+        plans: [CertificateReload],
         origin: "RFC 5280, 4.1.2.5: validity.",
     }
     S8 [] {
@@ -75,6 +77,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         more: "It has less than 14 days left, and less than a quarter of its lifetime.",
         needs: "SSH and `openssl` on the hosts, or the canary with TLS (`tls_name`).",
         next: "Renew it; then certificate-reload.",
+        plans: [CertificateReload],
         origin: "RFC 5280, 4.1.2.5: validity.",
     }
     S9 [Path] {

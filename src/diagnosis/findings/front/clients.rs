@@ -25,6 +25,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         needs: "The management API of every member, and at least 100 connections.",
         next: "clients-rebalance closes some connections, a few at a time, while HAProxy prefers the \
             member that has few. Or wait: new connections are spread over all members.",
+        plans: [ClientsRebalance],
         origin: "HAProxy configuration manual: balance applies to new connections only.",
     }
     D14 [Note] {

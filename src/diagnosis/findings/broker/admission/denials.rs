@@ -34,6 +34,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         more: "Other clients are not affected.",
         needs: "The brokers' logs: over SSH, or with `check --broker-log`.",
         next: "If the user should have access, grant it with permission-set.",
+        plans: [PermissionSet],
         origin: "RabbitMQ documentation, Access Control: troubleshooting authorisation.",
     }
     S16 [] {
@@ -42,6 +43,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
         more: "Either their own certificate or one of the broker's intermediate certificates has expired.",
         needs: "The brokers' logs: over SSH, or with `check --broker-log`.",
         next: "Renew the certificate that the finding names. If it is a broker's, then run certificate-reload.",
+        plans: [CertificateReload],
         origin: "RFC 8446, 6.2: certificate_expired.",
     }
 };
