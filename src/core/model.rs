@@ -58,19 +58,15 @@ pub use hosts::{firewall, log, services as host, sudo};
 pub use messaging::{connections as client, message, policy, queue, resource};
 pub use metrics::{history, totals, trend};
 
-#[doc(hidden)]
+// These are hidden, for the other crates.
 pub use client_path::{file_facts, haproxy_counters, scenario};
-#[doc(hidden)]
 pub use cluster::{node_release, releases, removed_settings, run_facts};
-#[doc(hidden)]
 pub use hosts::installation;
-#[doc(hidden)]
 pub use messaging::{
     activity, api_object, applications, catalog, census, declarations, definitions, exposure,
     family, identity, limits, links, message_loss as fate, pairs, permissions, quorum_advice,
     replicas, stranded, streams, vhost,
 };
-#[doc(hidden)]
 pub use metrics::{flow, stops, thresholds, usage};
 
 use balancer::BalancerReport;

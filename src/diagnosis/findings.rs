@@ -42,19 +42,13 @@ mod unread;
 pub mod what_if;
 
 pub use age::Age;
-#[doc(hidden)]
 pub use applications::id_for_error;
-#[doc(hidden)]
 pub use flow::coverage::growing_backlog;
-#[doc(hidden)]
 pub use flow::coverage::traffic;
-#[doc(hidden)]
 pub use flow::coverage::unseen;
-#[doc(hidden)]
 pub use flow::drain::explain as explain_undrained;
 pub use released::{Cause, Finding, Root};
 pub use remedy::Remedy;
-#[doc(hidden)]
 pub use symptoms::vanishing::describe as describe_deficit;
 
 use crate::model::Model;

@@ -12,14 +12,15 @@ pub mod found;
 mod host;
 #[doc(hidden)]
 pub mod locate;
+mod lookup;
 mod surroundings;
 pub mod target;
 #[doc(hidden)]
 pub mod url;
 
+pub use api::accepts;
 pub use api::{ApiAccess, node_at};
-#[doc(hidden)]
-pub use api::{accepts, addresses_of};
 pub use cluster::find;
 pub use found::Discovered;
+pub use lookup::addresses_of;
 pub use target::Target;

@@ -41,9 +41,7 @@ mod totals;
 pub(crate) mod trace;
 pub mod way;
 
-#[doc(hidden)]
 pub use amqp_url::{OtherBroker, confirm_api};
-#[doc(hidden)]
 pub use messages::file as message_file;
 
 use crate::config::Cluster;

@@ -24,14 +24,11 @@ pub(crate) mod status;
 mod sudo;
 mod vip;
 
-#[doc(hidden)]
 pub use beat::Beat;
 pub use fleet::{Fleet, Watch};
-#[doc(hidden)]
 pub use management::ExposureReader;
 pub use management::QueueExport;
 use poller::{Cadence, PollControl};
-#[doc(hidden)]
 pub use vip::address_change;
 
 use crate::clock;

@@ -3,7 +3,6 @@
 
 mod request;
 
-#[doc(hidden)]
 pub use request::{Disrupts, Password, PlannedRequest, Request, Right, path};
 
 use super::Argv;

@@ -3,7 +3,6 @@
 
 mod ranking;
 
-#[doc(hidden)]
 pub use ranking::{Ranking, fullest_first, is_temporary};
 
 use super::Model;

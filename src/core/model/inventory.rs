@@ -8,7 +8,6 @@ use super::front::Front;
 use super::log::Program;
 use super::name::{HostName, NodeName, ServiceName};
 use super::thresholds::{ExchangeThresholds, QueueThresholds};
-#[doc(hidden)]
 pub use crate::model::installation::Installation;
 use amqp_route::AmqpRoute;
 use jiff::civil::Date;

@@ -15,7 +15,6 @@ use crate::model::vip::VipView;
 use crate::model::vrrp::Daemon;
 use std::collections::BTreeSet;
 
-#[doc(hidden)]
 pub use super::flow::unroutable::needs_publishers;
 
 /// The sources to ask now: those that are needed, and whose last answer is halfway to being stale.

@@ -6,7 +6,6 @@ mod runbooks;
 pub mod sudo;
 pub mod user;
 
-#[doc(hidden)]
 pub use runbooks::Standing;
 
 use super::Engine;

@@ -5,6 +5,7 @@
 mod tests;
 
 use super::found::LeadsTo;
+use super::lookup::addresses_of;
 use super::target::{ApiTarget, short};
 use crate::config::Scheme;
 use crate::config::secret::SecretSource;
@@ -22,13 +23,10 @@ use futures_util::future::join_all;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 pub(super) const LIMIT: Duration = Duration::from_secs(10);
-/// How long a name may take to resolve.
-const LOOKUP_LIMIT: Duration = Duration::from_secs(3);
 /// How long to wait for a local node to report its name.
 const SOON: Duration = Duration::from_secs(1);
 
@@ -257,6 +255,7 @@ pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) ->
 }
 
 /// Whether the API accepts a login; `None` if it does not say in time.
+#[doc(hidden)]
 pub async fn accepts(
     target: &ApiTarget,
     access: &ApiAccess,
@@ -490,11 +489,4 @@ async fn resolving(nodes: &BTreeSet<NodeName>) -> BTreeMap<NodeName, bool> {
         (node.clone(), is_found)
     });
     join_all(asked).await.into_iter().collect()
-}
-
-/// The addresses of a host; none if its name does not resolve in time.
-pub async fn addresses_of(host: &str) -> Vec<IpAddr> {
-    let found = tokio::time::timeout(LOOKUP_LIMIT, tokio::net::lookup_host((host, 0))).await;
-    let found = found.ok().and_then(Result::ok).into_iter().flatten();
-    found.map(|address| address.ip()).collect()
 }

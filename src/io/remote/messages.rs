@@ -6,6 +6,7 @@ mod connection;
 mod deletion;
 mod destinations;
 mod detours;
+#[doc(hidden)]
 pub mod file;
 mod identity;
 mod importing;

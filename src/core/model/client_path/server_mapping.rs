@@ -7,7 +7,6 @@ mod brokers;
 mod listeners;
 
 pub(crate) use listeners::Destination;
-#[doc(hidden)]
 pub use listeners::{Protocol, SideServer};
 
 use crate::model::Model;

@@ -79,6 +79,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
 }
 
 /// The finding about this queue; it is info while its state may still be normal.
+#[doc(hidden)]
 pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Draft {
     let (queue, figures) = (&found.queue, found.queue.figures);
     let name = match queue.vhost.0.raw() {

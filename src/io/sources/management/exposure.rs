@@ -39,6 +39,7 @@ const AT_ONCE: usize = 8;
 
 /// A member that answers for the cluster.
 #[derive(Debug)]
+#[doc(hidden)]
 pub struct ExposureReader {
     api: Arc<Api>,
     host: HostName,

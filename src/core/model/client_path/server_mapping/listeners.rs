@@ -41,6 +41,7 @@ pub(crate) struct Destination {
 
 /// The protocol of a listener, as the broker names it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
 pub struct Protocol<'a>(&'a str);
 
 impl Protocol<'_> {
@@ -67,6 +68,7 @@ impl Protocol<'_> {
 }
 
 #[derive(Debug, Clone, Copy)]
+#[doc(hidden)]
 pub struct SideServer<'a> {
     pub known: KnownServer<'a>,
     pub node: &'a NodeName,
