@@ -5,6 +5,7 @@ mod cause;
 pub mod depth;
 mod late;
 mod passing;
+mod retention;
 mod run_note;
 mod topology;
 
@@ -28,8 +29,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// How many changes are kept.
-const KEPT: usize = 5000;
 /// The longest action that leaves room for its outcome on a narrow screen, in bytes.
 pub(super) const SHORT_ACTION: usize = 40;
 
@@ -410,11 +409,7 @@ impl Changes {
             run,
         });
         self.count += 1;
-        if self.entries.len() > KEPT {
-            let oldest = |entry: &Entry| entry.vip_move().is_none();
-            let place = self.entries.iter().position(oldest);
-            self.entries.remove(place.unwrap_or(0));
-        }
+        self.drop_oldest(now);
     }
 
     /// The timeline as it was at `at`, with `depth` as the deepest queues at that time.

@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// How far back the operator can go.
-const SPAN: Duration = Duration::from_secs(30 * 60);
+pub(super) const SPAN: Duration = Duration::from_secs(30 * 60);
 /// The time between two snapshots.
 const EVERY: Duration = Duration::from_secs(10);
 /// Of older snapshots only every second one is kept.
@@ -23,6 +23,8 @@ const LONGEST_LIST: usize = 3000;
 
 /// The Overview may stay open for days, and keeps no more clients than this.
 const IDLE_CLIENTS: usize = 300;
+/// A wall screen shows the Logs pane again and again, and keeps only this many entries.
+const WALL_LOG_ENTRIES: usize = 1000;
 
 /// The longest time after a pause until every source has been polled again.
 const CATCHES_UP: Duration = Duration::from_secs(15);
@@ -76,6 +78,9 @@ impl App {
         }
         if kept.back().is_some_and(|last| now.since(last.at) < EVERY) {
             return;
+        }
+        if self.wall.is_some() {
+            self.model.logs.keep_latest(WALL_LOG_ENTRIES);
         }
         let mut model = self.model.clone();
         let lists_at = self.past.lists_at.filter(|at| now.since(*at) < LISTS_EVERY);

@@ -19,7 +19,8 @@ pub const NOT_ASKED: &str = "not asked yet";
 pub struct Reading<T> {
     value: Option<(Arc<T>, Moment)>,
     failures: u32,
-    failure: Option<(SourceFailure, Moment)>,
+    /// Rare, so it takes no room in the many copies that the console keeps.
+    failure: Option<Box<(SourceFailure, Moment)>>,
     changed_at: Option<Moment>,
     generation: u64,
     /// How much longer than usual the value stays current.
@@ -128,7 +129,7 @@ impl<T> Reading<T> {
     /// Records a failure; the last good value stays.
     pub fn fail(&mut self, failure: SourceFailure, at: Moment) {
         self.failures = self.failures.saturating_add(1);
-        self.failure = Some((failure, at));
+        self.failure = Some(Box::new((failure, at)));
     }
 
     /// Adds to the last good value what another source knows; its age stays.
@@ -181,7 +182,7 @@ impl<T> Reading<T> {
 
     /// Why there is no current value, as a message.
     pub fn absence(&self, now: Moment) -> String {
-        match (&self.failure, self.age(now)) {
+        match (self.failure.as_deref(), self.age(now)) {
             (Some((failure, _)), _) => failure.to_string(),
             (None, Some(age)) => format!("the last answer is {} s old", age.as_secs()),
             (None, None) => NOT_ASKED.to_owned(),
@@ -216,12 +217,12 @@ impl<T> Reading<T> {
 
     /// When the source last failed, if there was no good answer since.
     pub fn failed_at(&self) -> Option<Moment> {
-        self.failure.as_ref().map(|(_, at)| *at)
+        self.failure.as_deref().map(|(_, at)| *at)
     }
 
     /// The last failure, if there was no good answer since.
     pub fn failure(&self) -> Option<&SourceFailure> {
-        self.failure.as_ref().map(|(failure, _)| failure)
+        self.failure.as_deref().map(|(failure, _)| failure)
     }
 }
 

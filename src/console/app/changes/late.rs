@@ -103,7 +103,7 @@ impl Changes {
 impl Changes {
     /// Puts the incidents from before the console's start before its own entries.
     pub(in crate::app) fn prepend(&mut self, incidents: &[Incident], cluster: &Subject) {
-        for incident in incidents.iter().rev().take(super::KEPT / 2) {
+        for incident in incidents.iter().rev().take(super::retention::KEPT / 2) {
             let at = Moment::new(Duration::ZERO, incident.start);
             self.add(
                 Event::Incident(incident.clone().into()),

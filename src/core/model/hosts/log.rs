@@ -117,7 +117,7 @@ pub struct Logs {
     pub pages: ByHost<LogPage>,
     /// The entries, shared between copies of the model.
     rows: Arc<Vec<Arc<LogRow>>>,
-    /// How many entries there have been in this session.
+    /// The number of the next entry; it also rises when entries are forgotten.
     count: u64,
 }
 
@@ -139,9 +139,19 @@ impl Logs {
         pages.collect()
     }
 
-    /// Changes whenever there are new entries.
+    /// Changes whenever the entries do.
     pub fn generation(&self) -> u64 {
         self.count
+    }
+
+    /// Forgets all entries but the latest `most`.
+    #[doc(hidden)]
+    pub fn keep_latest(&mut self, most: usize) {
+        let excess = self.rows.len().saturating_sub(most);
+        if excess > 0 {
+            self.rows = Arc::new(self.rows.iter().skip(excess).cloned().collect());
+            self.count += 1;
+        }
     }
 
     /// Whether a broker's entry was read before. While its container is stopped, its file is out of
@@ -214,6 +224,18 @@ mod tests {
             .iter()
             .map(|row| row.entry.text.as_str())
             .collect()
+    }
+
+    #[test]
+    fn forgetting_entries_is_a_change() {
+        let mut logs = Logs::default();
+        adds(&mut logs, "a", 1..=3);
+        let before = logs.generation();
+        logs.keep_latest(3);
+        assert_eq!(logs.generation(), before);
+        logs.keep_latest(2);
+        assert_eq!(texts(&logs), ["a 2", "a 3"]);
+        assert_ne!(logs.generation(), before);
     }
 
     #[test]
