@@ -2,6 +2,7 @@
 
 mod queues;
 
+use super::flow::series;
 use super::wire::{self, count_at, text_at};
 use super::{Api, ClusterView, expect_ok};
 use crate::clock;
@@ -23,6 +24,9 @@ const RETENTION: [(i64, i64); 4] = [(600, 10), (3600, 60), (28_800, 600), (86_40
 const RATES: &str = "name,message_stats.publish_details.samples,message_stats.deliver_get_details.samples,\
     message_stats.drop_unroutable_details.samples";
 const LENGTHS: &str = "queue_totals,messages_ready_details,messages_unacknowledged_details";
+/// The counter rises with every report of a member, and so dates its uptime.
+const UPTIMES: &str = "nodes?node_stats_age=600&node_stats_incr=5&columns=name,running,uptime,context_switches_details.samples";
+const UPTIME_STEP: Duration = Duration::from_secs(5);
 const MOST_VHOSTS: usize = 200;
 const LIMIT: Duration = Duration::from_secs(20);
 
@@ -48,6 +52,17 @@ fn resolutions(seconds: i64) -> impl Iterator<Item = (String, i64)> {
     })
 }
 
+/// How long a member has run. The API's figure is as old as the member's last report.
+fn uptime(node: &Value) -> Option<Duration> {
+    let reported =
+        count_at(node, "/uptime").filter(|_| node.get("running") == Some(&Value::Bool(true)))?;
+    let counter = series(node, "/context_switches").0;
+    let unchanged = counter.chunk_by(u64::eq).next_back();
+    let unchanged = unchanged.filter(|run| run.first() > Some(&0));
+    let steps = unchanged.map_or(0, |run| run.len().saturating_sub(1));
+    Some(Duration::from_millis(reported) + UPTIME_STEP * u32::try_from(steps).ok()?)
+}
+
 impl SampleReader {
     pub(crate) async fn open(api: Arc<Api>) -> Result<Self, SourceFailure> {
         let (host, counted) = ClusterView::new(Arc::clone(&api), SourceKind::Flow)
@@ -61,15 +76,9 @@ impl SampleReader {
             queues: counted?,
         };
         // A user without the tag monitoring may not list the members.
-        let nodes = reader
-            .list("nodes?columns=name,running,uptime")
-            .await
-            .unwrap_or_default();
+        let nodes = reader.list(UPTIMES).await.unwrap_or_default();
         for node in &nodes {
-            let uptime = count_at(node, "/uptime")
-                .filter(|_| node.get("running") == Some(&Value::Bool(true)));
-            let start =
-                uptime.map(|millis| clock::now().earlier(Duration::from_millis(millis)).wall);
+            let start = uptime(node).map(|uptime| clock::now().earlier(uptime).wall);
             reader
                 .traffic
                 .starts
@@ -250,5 +259,28 @@ fn add_older(samples: &mut ChartSeries, row: &Value, step: i64, first: Option<Ti
                 });
         let older: Vec<Step> = older.collect();
         known.splice(..0, older.into_iter().rev());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[rstest::rstest]
+    #[case::just_reported(&[9, 8, 7], 100)]
+    #[case::rare_statistics(&[9, 9, 9, 9, 9, 8, 8], 120)]
+    #[case::no_samples(&[], 100)]
+    #[case::no_counter(&[0, 0, 0], 100)]
+    fn an_uptime_includes_the_age_of_its_report(
+        #[case] newest_first: &[u64],
+        #[case] seconds: u64,
+    ) {
+        let samples: Value = newest_first
+            .iter()
+            .map(|it| json!({"sample": it}))
+            .collect();
+        let node = json!({"running": true, "uptime": 100_000, "context_switches_details": {"samples": samples}});
+        assert_eq!(uptime(&node), Some(Duration::from_secs(seconds)));
     }
 }
