@@ -115,6 +115,12 @@ const UNKNOWN: &str = "[error] <0.#.0> acme_audit: cannot store batch # of 'tena
     "F3 warning",
     "a tool uses"
 )]
+#[case::no_descriptors(
+    "[warning] <0.#.0> Ranch acceptor reducing accept rate: out of file descriptors",
+    60,
+    "F3 warning",
+    "the broker had no file descriptor left"
+)]
 #[case::outgoing_tls(
     "[notice] <0.#.0> TLS client: In state certify at ssl_handshake.erl:1 generated CLIENT ALERT: Fatal - Certificate Expired",
     60,

@@ -84,6 +84,8 @@ const KNOWN: &[KnownError] = &[
         "correct the client's login, or set the password with the runbook user-set").naming(NamedRunbook::UserSet),
     row(&["connection limit (", "is reached"], "a limit on connections is used up",
         "find the application that leaks them, in Applications; if all are needed, raise the limit"),
+    row(&["reducing accept rate", "out of file descriptors"], "the broker had no file descriptor left for a new client",
+        "wait half a minute if connections have just been closed; otherwise find the application that leaks them, in Applications, or raise the service's `LimitNOFILE`"),
     row(&["mnesia is overloaded"], "queues or bindings change faster than the database writes them",
         "nothing, if it is rare; otherwise find the application that keeps declaring and deleting, in Usage"),
     row(&["too many processes"], "Erlang has reached its limit of processes",
