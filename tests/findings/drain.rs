@@ -237,6 +237,29 @@ fn a_consumer_that_had_nothing_to_do_is_missed_by_an_rmqtop_that_saw_it() {
     assert_eq!(ids(&sees(&mut scene, &[queue])), ["Q4"]);
 }
 
+#[rstest]
+#[case::takes_a_little_more_than_arrives(1000, &["Q7"])]
+#[case::has_acknowledged_nearly_all(3, &[])]
+fn a_hoarder_is_judged_by_what_it_holds(#[case] messages: u64, #[case] expected: &[&str]) {
+    let mut scene = healthy();
+    let past = Past::of(&[(30, WELL), (200, HOARD)]);
+    assert_eq!(ids(&sees(&mut scene, &[past.queue("orders")])), ["Q7"]);
+    let mut page = Cluster::healthy()
+        .with_queue("orders", QueueType::Classic, &[1])
+        .queue_page();
+    page.rows[0].count(QueueFigures {
+        consumers: Some(1),
+        messages: Some(messages),
+        published: Some(5.0),
+        delivered: Some(5.2),
+        ..QueueFigures::default()
+    });
+    scene.sees(0, Payload::Queues(page));
+    let mut found = found(&scene);
+    found.retain(|finding| finding.id.starts_with('Q'));
+    assert_eq!(ids(&found), expected);
+}
+
 #[test]
 fn a_slow_queue_says_when_it_is_full() {
     let mut queue = Past::of(&[(400, SLOW)]).queue("orders");
@@ -256,6 +279,9 @@ fn a_restart_of_the_leader_ends_no_finding(#[case] fault: Phase, #[case] id: &st
     assert_eq!(ids(&sees(&mut scene, &[past.queue("orders")])), [id]);
     scene.fails(0, SourceKind::Flow, FailureKind::Refused);
     assert!(found(&scene).iter().any(|finding| finding.id == id));
+    let mut leaving = past.queue("orders");
+    leaving["consumers"] = Value::Null;
+    assert_eq!(ids(&sees(&mut scene, &[leaving])), [id], "it is leaving");
     let away = json!({ "vhost": "/", "name": "orders" });
     assert_eq!(ids(&sees(&mut scene, &[away])), [id], "its leader is away");
     let mut past = past.restarted();

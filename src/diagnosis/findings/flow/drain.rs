@@ -171,8 +171,11 @@ fn dated(finding: Draft, model: &Model, found: &Undrained<'_>) -> Draft {
     let finding = finding.claiming(match found.symptom {
         Some(Symptom::Deserted) => Claim::Deserted,
         Some(Symptom::Looping) => Claim::Looping,
-        Some(Symptom::Stalled) => Claim::Stalled,
-        Some(Symptom::Growing) | None => Claim::Backlog(found.queue.figures.messages.unwrap_or(0)),
+        // A consumer that hoards takes all that arrives, so its rate proves no recovery.
+        Some(Symptom::Stalled) if found.obstacle != Obstacle::Hoarding => Claim::Stalled,
+        Some(Symptom::Stalled | Symptom::Growing) | None => {
+            Claim::Backlog(found.queue.figures.messages.unwrap_or(0))
+        }
     });
     match model.flow.seen_at() {
         Some(read_at) if finding.rule != Rule::Q12 && !found.waited.is_zero() => {
