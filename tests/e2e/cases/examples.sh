@@ -55,20 +55,9 @@ transcript() { # name lines command
 
 case_the_transcripts_of_the_manual_are_current() {
     local since run
-    use_up_lab
+    new_lab
     prepare_reader
     install -D -m 600 "$(config_file)" "$CASE_DIR/config/rmqtop/config.toml"
-    storefront
-    make_dead_letter
-    transcript lint 5 'rmqtop lint'
-    eventually 40 "the applications have rates" lists_billing
-    eventually 30 "the statistics know the consumers" queue_list_shows \
-        'map(select(.name | IN("orders", "audit.log")).consumers) | sort == [1, 2]'
-    transcript route 12 'rmqtop route shop order.new'
-    transcript applications 8 'rmqtop list applications --columns application,connections,publish,deliver,queues'
-    transcript replay 24 'rmqtop run queue-replay orders.dead --limit 1 --execute --confirm orders.dead'
-    end_background
-    delete_queues
     declare_queue orders quorum
     eventually 30 "it has its replicas" queue_on_three_nodes orders
     transcript upgrade 14 'rmqtop plan upgrade-advice'
@@ -102,6 +91,20 @@ case_the_transcripts_of_the_manual_are_current() {
     eventually 60 "the run has ended" has_resumable_run
     run=$(jq -r 'first(.runs[] | select(.resumable)).run' "$out")
     transcript resume 10 "rmqtop resume $run"
+    rmqtop resume "$run" --execute --confirm "$THIRD"
+    expect_code 0
+
+    # Traffic comes last, because `check` would report its end.
+    delete_queues
+    storefront
+    make_dead_letter
+    transcript lint 5 'rmqtop lint'
+    eventually 40 "the applications have rates" lists_billing
+    eventually 30 "the statistics know the consumers" queue_list_shows \
+        'map(select(.name | IN("orders", "audit.log")).consumers) | sort == [1, 2]'
+    transcript route 12 'rmqtop route shop order.new'
+    transcript applications 8 'rmqtop list applications --columns application,connections,publish,deliver,queues'
+    transcript replay 24 'rmqtop run queue-replay orders.dead --limit 1 --execute --confirm orders.dead'
 }
 
 has_one_fault() { rmqtop check && ! says ' more)'; }

@@ -87,7 +87,7 @@ case_a_member_leaves_and_joins_every_proxy() {
     done
     numbered fill zz.errors 2000
     await_ready zz.errors 2000
-    expect_headline leave 'rabbit@rabbit-node3 becomes a blank cluster'
+    expect_headline leave 'rabbit@rabbit-node3 leaves, and becomes a blank cluster'
     expect_headline forget 'rabbit@rabbit-node3 will no longer be a member'
 
     expect_node3_back
