@@ -147,9 +147,12 @@ fn wanted(
         is_blank && asked.model.broker(&it.name, asked.now).is_none()
     };
     let new_balancer = |it: &HostEntry| {
+        // A package starts HAProxy without a proxy, or with examples for HTTP.
+        let report = asked.model.balancer(&it.name, asked.now);
+        let balances_tcp = report.is_some_and(|it| it.backends.iter().any(|it| !it.is_http()));
         let has_none = |broker: &Broker<'_>| {
-            let is_unsure = asked.model.balancer(&it.name, asked.now).is_some()
-                && asked.model.placed(broker.node, it, asked.now) == Placed::Unknown;
+            let is_unsure =
+                balances_tcp && asked.model.placed(broker.node, it, asked.now) == Placed::Unknown;
             !is_unsure
                 && file::amqp_names(asked, it, broker.node).is_ok_and(|names| names.is_empty())
         };
