@@ -6,7 +6,7 @@ use rmqtop::action::{Action, PackageManner};
 use rmqtop::invocation::Change;
 use rmqtop::model::Model;
 use rmqtop::model::firewall::{Firewall, FirewallReport, Zone};
-use rmqtop::model::inventory::QueueDefault;
+use rmqtop::model::inventory::{BlueprintEntry, QueueDefault};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
@@ -300,6 +300,40 @@ fn the_firewall_of_a_working_cluster_is_left_alone() {
         ids(&plan)
     );
     assert_eq!(plan.closing, Vec::<String>::new());
+}
+
+#[rstest]
+#[case::as_its_package_started_it(true)]
+#[case::with_servers_that_are_not_recognised(false)]
+fn a_running_load_balancer_is_opened_only_if_it_has_no_proxy(#[case] is_new: bool) {
+    let mut model = behind(
+        crate::written::model(BlueprintEntry::default()),
+        Firewall::Ufw,
+    );
+    model.inventory.amqp_port = Some(5671);
+    for reading in model.machines.values_mut() {
+        let mut machine = reading.last().unwrap().clone();
+        for (program, version) in [("haproxy", "2.6.12"), ("keepalived", "2.2.7")] {
+            machine
+                .versions
+                .push((Shown::new(program), Shown::new(version)));
+        }
+        reading.succeed(machine, Moment::ORIGIN);
+    }
+    for reading in model.balancers.values_mut() {
+        let mut report = reading.last().unwrap().clone();
+        report.backends.retain(|_| !is_new);
+        for server in report.backends.iter_mut().flat_map(|it| &mut it.servers) {
+            (server.name, server.address) = (Shown::new("other"), None);
+        }
+        reading.succeed(report, Moment::ORIGIN);
+    }
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    let opens_amqp = plan.steps.iter().any(|step| {
+        matches!(&step.change, Some(Change::Firewall { openings, .. })
+            if openings.iter().any(|it| it.traffic.to_string() == "5671"))
+    });
+    assert_eq!(opens_amqp, is_new, "{:?}", ids(&plan));
 }
 
 #[test]
