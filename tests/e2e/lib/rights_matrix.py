@@ -87,7 +87,8 @@ def outcome(config: str, runbook: str) -> tuple[str, str]:
 def allowed(standing: dict[str, str], best: str) -> set[str]:
     """The outcomes that agree with what `rights` says, if the first configuration had the outcome `best`."""
     if standing["state"] == "missing":
-        return {"denied"}
+        # The run to undo does not exist, which a probe can see before any right is needed.
+        return {"denied", best} if standing["runbook"] == "run-undo" else {"denied"}
     # It said beforehand that some actions of this runbook need more.
     needs_more = standing["state"] == "there" and "administrator" in (standing["reason"] or "")
     return {best} & {"planned", "refused"} | ({"denied"} if needs_more else set())
