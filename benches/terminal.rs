@@ -135,9 +135,9 @@ fn subjects(binary: &str, config: &str) -> Vec<Subject> {
                 sentinel: "Overview",
             },
             Subject {
-                name: "its figures",
+                name: "its verdict",
                 argv,
-                sentinel: "queues            100k",
+                sentinel: "nothing is wrong",
             },
         ]);
     } else {
