@@ -188,7 +188,11 @@ class Queues:
         """Its messages, or the client's error."""
         try:
             seconds = 20 if queue.type == "stream" else 6
-            with session(self.vip if self.is_reachable else self.cluster.broker, seconds) as channel:
+            broker = self.vip if self.is_reachable else self.cluster.broker
+            # Only a member with a replica serves a stream, and HAProxy may send that member no clients.
+            if queue.type == "stream" and queue.home in self.cluster.state.hosts(Node.RUNNING):
+                broker = self.cluster.brokers[queue.home]
+            with session(broker, seconds) as channel:
                 if queue.type == "stream":
                     return read_stream(channel, queue.name, queue.messages)
                 return ready(channel, queue.name)
