@@ -99,7 +99,10 @@ class Queues:
             if queue.name == PARKED:
                 channel.queue_bind(queue.name, LANDMARK)
             fill(channel, queue.name, queue.depth)
-        queue.messages, queue.exists, queue.is_away = queue.depth, True, False
+            # A length limit outlives its queue, and trims the one that replaces it.
+            may_be_capped = queue.type == "classic" and "cap" in self.policies()
+            queue.messages = ready(channel, queue.name) if may_be_capped else queue.depth
+        queue.exists, queue.is_away = True, False
         self.durable[queue.name] = queue
         if queue.name in BUSY:
             self.publisher.confirmed[queue.name] = 0
