@@ -279,9 +279,16 @@ fn a_restart_of_the_leader_ends_no_finding(#[case] fault: Phase, #[case] id: &st
     assert_eq!(ids(&sees(&mut scene, &[past.queue("orders")])), [id]);
     scene.fails(0, SourceKind::Flow, FailureKind::Refused);
     assert!(found(&scene).iter().any(|finding| finding.id == id));
-    let mut leaving = past.queue("orders");
-    leaving["consumers"] = Value::Null;
-    assert_eq!(ids(&sees(&mut scene, &[leaving])), [id], "it is leaving");
+    let mut page = Cluster::healthy()
+        .with_queue("orders", QueueType::Quorum, &[0, 1, 2])
+        .queue_page();
+    page.rows[0].count(QueueFigures {
+        messages: Some(0),
+        ..QueueFigures::default()
+    });
+    scene.sees(0, Payload::Queues(page));
+    let is_kept = found(&scene).iter().any(|finding| finding.id == id);
+    assert!(is_kept, "a new leader has not counted yet");
     let away = json!({ "vhost": "/", "name": "orders" });
     assert_eq!(ids(&sees(&mut scene, &[away])), [id], "its leader is away");
     let mut past = past.restarted();

@@ -3,7 +3,7 @@
 
 use super::draft::Draft;
 use crate::model::Model;
-use crate::model::broker::QueueRow;
+use crate::model::broker::{QueueRow, QueueType};
 use crate::model::queue::is_unavailable;
 use crate::model::span::State;
 use crate::model::subject::Subject;
@@ -35,7 +35,11 @@ pub enum Claim {
 
 impl Claim {
     fn fits(self, row: &QueueRow) -> bool {
-        let figures = row.figures();
+        let mut figures = row.figures();
+        // On 3.10 a new leader has no statistics for some seconds, and meanwhile says that its queue is empty.
+        if row.queue_type == Some(QueueType::Quorum) && figures.consumers.is_none() {
+            figures.messages = figures.messages.filter(|count| *count > 0);
+        }
         let is_empty = figures.messages == Some(0);
         let drains =
             figures.delivered > figures.published.or(Some(0.0)) && !figures.only_redelivers;

@@ -410,9 +410,8 @@ impl Model {
         now: Moment,
     ) -> Option<Undrained<'a>> {
         let earlier = self.undrained.recall(&queue, now);
-        let is_uncounted = queue.figures.consumers.is_none() && queue.figures.messages != Some(0);
-        if queue.figures.messages.is_none() || is_uncounted {
-            // Its leader is away, or is just leaving.
+        if queue.figures.messages.is_none() {
+            // Its leader is away.
             return earlier.map(Undrained::carried);
         }
         let is_known = earlier.is_some() || self.undrained.had_consumer(&queue);
