@@ -7,6 +7,7 @@ use crate::model::applications::{Subscription, Subscriptions};
 use crate::model::catalog::{Catalog, Grant};
 use crate::model::collections::IntoTree;
 use crate::model::identity::Login;
+use crate::model::list::Page;
 use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::queue::settings::Keys;
@@ -96,6 +97,15 @@ fn hidden(things: &str) -> SourceFailure {
     )
 }
 
+/// The broker fails with 500 if a user is deleted while it lists them, so that answer gets a second try.
+async fn users(api: &Api, host: &HostName) -> Result<Option<Page<(Shown, Shown)>>, SourceFailure> {
+    let list = || api.optional_rows(host, "users?columns=name,tags", user);
+    match list().await {
+        Err(failure) if failure.kind == FailureKind::Server => list().await,
+        answer => answer,
+    }
+}
+
 pub(super) async fn all(
     api: &Api,
     host: &HostName,
@@ -105,7 +115,7 @@ pub(super) async fn all(
     let (exchanges, bindings, users, grants) = tokio::try_join!(
         api.optional_rows(host, EXCHANGES, exchange),
         api.optional_rows(host, BINDINGS, binding),
-        api.optional_rows(host, "users?columns=name,tags", user),
+        users(api, host),
         api.optional_rows(host, "permissions", grant),
     )?;
     let mut catalog = Catalog {

@@ -472,3 +472,18 @@ async fn duplicate_field_does_not_drop_the_row() {
     assert_eq!(online, ["rabbit@a", "rabbit@b"], "both lists must have it");
     assert_eq!((row.members.len(), row.figures().messages), (3, Some(3)));
 }
+
+#[tokio::test]
+async fn a_user_who_is_deleted_meanwhile_does_not_fail_the_catalog() {
+    let server = MockServer::start().await;
+    let users = || Mock::given(path("/api/users"));
+    let crash = users().respond_with(json(500, "")).up_to_n_times(1);
+    crash.mount(&server).await;
+    let list = users().respond_with(json(200, r#"[{"name":"app","tags":[]}]"#));
+    list.mount(&server).await;
+    let others = Mock::given(any()).respond_with(json(200, "[]"));
+    others.mount(&server).await;
+    let bench = bench(&[&server.uri()]);
+    let catalog = super::super::catalog::all(&bench.api, &host("node1"), Some(0)).await;
+    assert_eq!(catalog.unwrap().users.unwrap().len(), 1);
+}
