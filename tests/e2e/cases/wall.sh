@@ -34,6 +34,9 @@ most_between() { # column from until
         END { if (most) print most; else exit 1 }' "$CASE_DIR/samples"
 }
 
+# The kernel loads and drops the pages of the binary as it likes, so only RssAnon shows growth.
+kilobytes() { awk -v field="$2:" '$1 == field { print $2 }' "/proc/$1/status"; } # pid field
+
 case_a_wall_screen_levels_off() {
     local pid begun=$SECONDS middle=$(((FULL_AFTER + WALL_SECONDS) / 2)) files full last
     only_watch
@@ -43,16 +46,16 @@ case_a_wall_screen_levels_off() {
     while ((SECONDS - begun < WALL_SECONDS)); do
         one_round_of_faults
         files=("/proc/$pid/fd"/*)
-        echo "$((SECONDS - begun)) $(awk '/^VmRSS/ { print $2 }' "/proc/$pid/status") ${#files[@]}" >> "$CASE_DIR/samples"
+        echo "$((SECONDS - begun)) $(kilobytes "$pid" RssAnon) ${#files[@]} $(kilobytes "$pid" VmRSS)" >> "$CASE_DIR/samples"
     done
     full=$(most_between 2 "$FULL_AFTER" "$middle") last=$(most_between 2 "$middle" 999999)
-    figure "$(wc -l < "$CASE_DIR/samples") rounds; kB: $(most_between 2 0 300) at first, $full after half an hour, $last at the end"
+    figure "$(wc -l < "$CASE_DIR/samples") rounds; kB of its own: $(most_between 2 0 300) at first, $full after half an hour, $last at the end"
     figure "descriptors: $(most_between 3 0 "$FULL_AFTER") in the first half hour, $(most_between 3 "$middle" 999999) at the end"
-    expect "under 48 MB" test "$((last * 1024))" -lt 48000000
     expect "memory has levelled off" test "$((last - full))" -lt 1000
     expect "descriptors have levelled off" test "$(most_between 3 "$middle" 999999)" -le "$(($(most_between 3 0 "$FULL_AFTER") + 3))"
     # Faults that kept returning are a warning until they have missed two turns.
     begun=$SECONDS
     eventually 600 "no finding stays after the last repair" header_lacks '✖|▲'
     figure "the last warning went $((SECONDS - begun)) s after the last round"
+    expect "under 48 MB" test "$(($(most_between 4 "$middle" 999999) * 1024))" -lt 48000000
 }
