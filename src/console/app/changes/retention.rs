@@ -45,7 +45,8 @@ mod tests {
     #[test]
     fn old_entries_give_way() {
         for (millis_apart, count) in [(100, 5000), (1000, 1801), (100_000, 1000)] {
-            assert_eq!(kept(millis_apart), Vec::from_iter(6000 - count..6000));
+            let latest: Vec<u64> = (6000 - count..6000).collect();
+            assert_eq!(kept(millis_apart), latest);
         }
     }
 }
