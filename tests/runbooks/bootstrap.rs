@@ -323,7 +323,11 @@ fn a_running_load_balancer_is_opened_only_if_it_has_no_proxy(#[case] is_new: boo
     for reading in model.balancers.values_mut() {
         let mut report = reading.last().unwrap().clone();
         report.backends.retain(|_| !is_new);
-        for server in report.backends.iter_mut().flat_map(|it| &mut it.servers) {
+        for server in report
+            .backends
+            .iter_mut()
+            .flat_map(|backend| &mut backend.servers)
+        {
             (server.name, server.address) = (Shown::new("other"), None);
         }
         reading.succeed(report, Moment::ORIGIN);
@@ -331,7 +335,7 @@ fn a_running_load_balancer_is_opened_only_if_it_has_no_proxy(#[case] is_new: boo
     let plan = plan(&model, PackageManner::Present).unwrap();
     let opens_amqp = plan.steps.iter().any(|step| {
         matches!(&step.change, Some(Change::Firewall { openings, .. })
-            if openings.iter().any(|it| it.traffic.to_string() == "5671"))
+            if openings.iter().any(|opening| opening.traffic.to_string() == "5671"))
     });
     assert_eq!(opens_amqp, is_new, "{:?}", ids(&plan));
 }

@@ -14,7 +14,10 @@ impl Changes {
     pub(super) fn drop_oldest(&mut self, now: Moment) {
         let is_recent = |entry: &Entry| now.since(entry.at) <= SPAN;
         while self.entries.len() > KEPT_AT_ANY_AGE {
-            let oldest = self.entries.iter().position(|it| it.vip_move().is_none());
+            let oldest = self
+                .entries
+                .iter()
+                .position(|entry| entry.vip_move().is_none());
             let place = oldest.unwrap_or(0);
             if self.entries.len() <= KEPT && self.entries.get(place).is_some_and(is_recent) {
                 break;
@@ -39,7 +42,7 @@ mod tests {
             let now = Moment::ORIGIN.later(Duration::from_millis(to * millis_apart));
             changes.add(what, Subject::Clients, None, now);
         }
-        changes.entries.iter().map(|it| it.number).collect()
+        changes.entries.iter().map(|entry| entry.number).collect()
     }
 
     #[test]

@@ -77,7 +77,7 @@ impl Client {
             return Ok(None);
         }
         let has_stopped_working = refused.was_accepted.load(Ordering::Relaxed)
-            && !reason(&answer.body).is_some_and(|it| is_missing_right(&it));
+            && !reason(&answer.body).is_some_and(|reason| is_missing_right(&reason));
         {
             let mut state = self.state();
             let current = state.ready.as_deref();

@@ -54,8 +54,10 @@ fn resolutions(seconds: i64) -> impl Iterator<Item = (String, i64)> {
 
 /// How long a member has run. The API's figure is as old as the member's last report.
 fn uptime(node: &Value) -> Option<Duration> {
-    let reported =
-        count_at(node, "/uptime").filter(|_| node.get("running") == Some(&Value::Bool(true)))?;
+    if node.get("running") != Some(&Value::Bool(true)) {
+        return None;
+    }
+    let reported = count_at(node, "/uptime")?;
     let counter = series(node, "/context_switches").0;
     let unchanged = counter.chunk_by(u64::eq).next_back();
     let unchanged = unchanged.filter(|run| run.first() > Some(&0));
@@ -278,7 +280,7 @@ mod tests {
     ) {
         let samples: Value = newest_first
             .iter()
-            .map(|it| json!({"sample": it}))
+            .map(|sample| json!({"sample": sample}))
             .collect();
         let node = json!({"running": true, "uptime": 100_000, "context_switches_details": {"samples": samples}});
         assert_eq!(uptime(&node), Some(Duration::from_secs(seconds)));
