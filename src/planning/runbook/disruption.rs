@@ -9,6 +9,7 @@ use crate::invocation::messages::MessageCall;
 use crate::invocation::release::ReleaseVerb;
 use crate::invocation::{Forgotten, QueuesVerb, UpgradeVerb};
 use crate::model::definitions::{Defined, Part};
+use crate::model::exposure::QueueId;
 use crate::model::fate::disruption::{Clients, Disruption};
 use crate::model::fate::side_effects::Disturbance;
 use crate::model::links::{Link, LinkKind};
@@ -186,7 +187,11 @@ impl Site<'_> {
             | CtlVerb::ForgetSparingQueues { gone }
             | CtlVerb::ForgetSparingStreams(Forgotten { gone })
             | CtlVerb::ForgetOfflineSparingStreams(Forgotten { gone }) => {
-                vec![Erase(gone.clone())]
+                [self.shrink_streams(gone), vec![Erase(gone.clone())]].concat()
+            }
+            CtlVerb::ShrinkStreams { off } => self.shrink_streams(off),
+            CtlVerb::GrowStreams { onto, which } => {
+                self.restart_streams(|replicas| which.lacks(replicas, onto))
             }
             CtlVerb::CloseConnections { .. } => vec![Disconnect(Clients::OfNode(node.clone()))],
             CtlVerb::QuietVhost { vhost, closes, .. } => {
@@ -200,13 +205,27 @@ impl Site<'_> {
             | CtlVerb::SetDiskFreeLimit { .. }
             | CtlVerb::DropReplicas { .. }
             | CtlVerb::ForceReplicas { .. }
-            | CtlVerb::GrowStreams { .. }
             | CtlVerb::RemoveReplicas { .. }
             | CtlVerb::RestoreReplicas { .. }
             | CtlVerb::ForgetQueues(_)
-            | CtlVerb::RemoveVotes(_)
-            | CtlVerb::ShrinkStreams { .. } => NOTHING,
+            | CtlVerb::RemoveVotes(_) => NOTHING,
         }
+    }
+
+    /// The only replica of a stream stays.
+    fn shrink_streams(self, off: &NodeName) -> Vec<Disruption> {
+        self.restart_streams(|replicas| replicas.len() > 1 && replicas.contains(off))
+    }
+
+    /// The streams whose replicas a step changes, chosen by their present replicas.
+    fn restart_streams(self, is_changed: impl Fn(&[NodeName]) -> bool) -> Vec<Disruption> {
+        let (rows, _) = self.model.queue_rows(self.now);
+        let streams: BTreeSet<QueueId> = rows
+            .iter()
+            .filter(|row| row.is_stream() && is_changed(&row.members))
+            .map(|row| (row.vhost.clone(), row.name.clone()))
+            .into_set();
+        Vec::from_iter((!streams.is_empty()).then_some(Disruption::RestartStreams(streams)))
     }
 
     /// What policies and imports disrupt depends on the cluster's definitions, so their requests cannot say it.

@@ -66,3 +66,28 @@ is_planned() { # runbook argument...
     rmqtop plan "$@"
     ((code == 0))
 }
+
+keep_publishing() { # queue
+    while true; do
+        numbered confirm "$1" 5 || true
+        sleep 1
+    done
+}
+
+names_stream_publishers() { # runbook argument...
+    is_planned "$@" && says 'stream publishers can hang'
+}
+
+case_a_change_of_replicas_names_the_publishers_of_a_stream() {
+    use_up_lab
+    fill_stream log node1 3
+    declare_queue orders quorum
+    start writer keep_publishing log
+    eventually 90 "the leave of a follower names them" names_stream_publishers leave rabbit-node3
+    rmqtop run leave rabbit-node3 --execute --confirm "$NODE3" --confirm lab
+    expect_code 0
+    eventually 150 "so does the join" names_stream_publishers join rabbit-node3
+    rmqtop run join rabbit-node3 --execute --confirm "$NODE3" --confirm lab --format jsonl
+    expect_code 0
+    expect "the join verifies the queues" says '2 durable queues compared'
+}

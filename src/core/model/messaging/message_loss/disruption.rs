@@ -5,7 +5,7 @@ use super::settings::Series;
 use crate::model::Model;
 use crate::model::client::Route;
 use crate::model::collections::IntoTree;
-use crate::model::exposure::{Client, Exposure};
+use crate::model::exposure::{Client, Exposure, QueueId};
 use crate::model::links::{Link, LinkKind};
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::releases::Feature;
@@ -31,6 +31,8 @@ pub enum Disruption {
     Start(NodeName),
     /// Mirrored queues restart on one of their mirrors.
     MoveLeaders,
+    /// Streams gain or lose a replica, for which each elects a leader again.
+    RestartStreams(BTreeSet<QueueId>),
     /// A shovel or a federation link stops.
     StopLink(Box<Link>),
 }
@@ -73,7 +75,7 @@ impl Clients {
 impl Disruption {
     /// Whether it takes anything away.
     pub fn interrupts(&self) -> bool {
-        !matches!(self, Self::Start(_))
+        !matches!(self, Self::Start(_) | Self::RestartStreams(_))
     }
 
     /// The member that it stops.
@@ -94,6 +96,7 @@ impl Disruption {
             | Self::Erase(_)
             | Self::Start(_)
             | Self::MoveLeaders
+            | Self::RestartStreams(_)
             | Self::StopLink(_) => false,
         }
     }
@@ -194,6 +197,14 @@ impl<'a> Extent<'a> {
                 .name
                 .as_ref()
                 .is_some_and(|it| self.shovel_connections.contains(it))
+    }
+
+    /// Whether a stream with this leader holds an election.
+    pub(super) fn restarts_stream(&self, stream: &QueueId, leader: Option<&NodeName>) -> bool {
+        leader.is_some_and(|leader| self.stopped.contains(leader))
+            || self.disruptions.iter().any(|disruption| {
+                matches!(disruption, Disruption::RestartStreams(streams) if streams.contains(stream))
+            })
     }
 
     /// Whether a step does this to the member.

@@ -203,20 +203,14 @@ impl Analysis<'_> {
             .iter()
             .filter(|row| row.queue_type == Some(QueueType::Stream))
         {
-            let is_led = row
-                .leader
-                .as_ref()
-                .is_some_and(|leader| self.extent.stopped.contains(leader));
+            let stream = (row.vhost.clone(), row.name.clone());
             // A long list has no rates.
             let may_be_busy = row
                 .figures()
                 .published
                 .map_or(page.is_long(), |rate| rate > 0.0);
-            if is_led && may_be_busy {
-                effects.risk(
-                    Risk::StreamLeader,
-                    &qualified(&(row.vhost.clone(), row.name.clone())),
-                );
+            if may_be_busy && self.extent.restarts_stream(&stream, row.leader.as_ref()) {
+                effects.risk(Risk::StreamLeader, &qualified(&stream));
             }
         }
     }

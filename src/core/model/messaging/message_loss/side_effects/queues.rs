@@ -387,7 +387,8 @@ impl Analysis<'_> {
         let (queue, out) = (it.queue, &self.extent.left_out);
         let row = &queue.row;
         let is_paused = |it: &Disruption| matches!(it, Disruption::Pause(_));
-        let is_pause = self.extent.disruptions.iter().all(is_paused);
+        let disruptions = self.extent.disruptions;
+        let is_pause = !disruptions.is_empty() && disruptions.iter().all(is_paused);
         let may_go = queue.settings.expires.is_some()
             || is_auxiliary(queue.name())
             || (queue.auto_delete == Some(true)
@@ -405,11 +406,7 @@ impl Analysis<'_> {
         // What the losing side of a partition declared goes with it.
         let stays_down =
             stays_down || (self.condition == Condition::Partitioned && self.is_on_stopped(queue));
-        let is_in_scope = !is_pause
-            || self
-                .extent
-                .disruptions
-                .contains(&Disruption::Pause(row.vhost.clone()));
+        let is_in_scope = !is_pause || disruptions.contains(&Disruption::Pause(row.vhost.clone()));
         is_in_scope && queue.is_lasting() && !is_unavailable(row) && !may_go && !stays_down
     }
 }

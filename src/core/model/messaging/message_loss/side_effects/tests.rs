@@ -130,6 +130,7 @@ fn the_rest_is_only_named(#[case] queue: ExposedQueue, #[case] risk: Risk) {
 #[rstest]
 #[case(vec![Stop(node(1)), Start(node(1))], 1)]
 #[case(vec![Stop(node(2))], 1)]
+#[case::join(vec![], 1)]
 #[case(vec![Stop(node(1))], 0)]
 #[case(vec![Stop(node(1)), Erase(node(1)), Start(node(1))], 0)]
 fn a_queue_is_missed_unless_the_plan_explains_it(
