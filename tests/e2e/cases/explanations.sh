@@ -91,7 +91,8 @@ while not channel.basic_publish("", "invoices", b""):
     channel.connection.sleep(0.2)' "${LAB_ADDRESS[rabbit-node1]}" "${LAB_ADDRESS[rabbit-node3]}"
     sleep 45
     inside rabbit-node3 systemctl restart rabbitmq-server
-    eventually 200 "the worker is missed" url_check_has '.subject == "invoices" and .severity == "warning" and (.causes[0] | test("node3 restarted"))'
+    eventually 200 "the worker is missed" url_check_has '.id == "F5" and .subject == "invoices"
+        and any(.evidence[]; test("^just before: .*node3"))'
     "$LAB" cut rabbit-node3 --peers
     eventually 60 "the stall is told" check_has '(.impact[0] // "" | test("may be stalled")) and (.title | test("node3"))'
     eventually 120 "the others give up" url_check_has '.id == "D16"'
