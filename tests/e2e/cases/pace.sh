@@ -10,14 +10,23 @@ watch_a_busy_site_from_afar() {
     start_logins
 }
 
-# No plan may change while it is read, so nothing asks a third time.
+agree_to_all_in() { # window
+    agree_in "$1"
+    sleep 1
+    if window_asks "$1"; then agree_in "$1"; fi
+}
+
+# A plan may change once while it is read, and only because an empty queue that it deletes has got messages.
 run_after_reading() { # runbook argument...
     local begun=$SECONDS
     waiting_prompt "$1" "$@"
     sleep "${READING_SECONDS:-60}"
-    agree_in "$1"
-    sleep 1
-    if window_asks "$1"; then agree_in "$1"; fi
+    agree_to_all_in "$1"
+    eventually 900 "$1 ends, or asks again" window_is_idle "$1"
+    if window_asks "$1"; then
+        expect "only for such a queue" window_shows "$1" '^  [0-9]+ queues with .* no other usable copy will be deleted'
+        agree_to_all_in "$1"
+    fi
     RUN_SECONDS=900 window_ends_with "$1" 0
     figure "$1 took $((SECONDS - begun)) s"
 }
