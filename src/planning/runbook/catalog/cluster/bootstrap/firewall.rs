@@ -149,8 +149,7 @@ fn wanted(
     let new_balancer = |it: &HostEntry| {
         // A package starts HAProxy without a proxy, or with examples for HTTP.
         let report = asked.model.balancer(&it.name, asked.now);
-        let balances_tcp =
-            report.is_some_and(|report| report.backends.iter().any(|backend| !backend.is_http()));
+        let balances_tcp = report.is_some_and(|lb| lb.backends.iter().any(|pool| !pool.is_http()));
         let has_none = |broker: &Broker<'_>| {
             let is_unsure =
                 balances_tcp && asked.model.placed(broker.node, it, asked.now) == Placed::Unknown;
