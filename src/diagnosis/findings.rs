@@ -55,6 +55,7 @@ pub use flow::coverage::growing_backlog;
 pub use flow::coverage::traffic;
 pub use flow::coverage::unseen;
 pub use flow::drain::explain as explain_undrained;
+pub(crate) use queue::queue_group;
 pub use released::{Cause, Finding, Root};
 pub use remedy::Remedy;
 pub use symptoms::vanishing::describe as describe_deficit;

@@ -2,6 +2,7 @@
 //! descriptions. `watch` prints them, and the console keeps them as its timeline. Pure.
 
 mod policies;
+mod queue_groups;
 mod queues;
 
 pub use policies::PolicyKind;
@@ -20,6 +21,7 @@ use crate::model::text::Shown;
 use crate::model::vip::VipVerdict;
 use crate::model::vip::moves::VipMoves;
 use policies::Policies;
+use queue_groups::QueueGroups;
 use queues::Leaders;
 use serde::{Serialize, Serializer};
 use std::collections::{BTreeMap, BTreeSet};
@@ -120,7 +122,7 @@ pub enum Change {
         /// The finding.
         finding: Finding,
     },
-    /// The finding cleared, or its severity changed; in that case it also opens again.
+    /// The finding cleared, or it goes on with another severity or subject; in that case it also opens again.
     FindingClosed {
         /// The finding.
         finding: Finding,
@@ -164,6 +166,7 @@ pub struct Differences {
     operator_policies: Policies,
     connections: Option<u64>,
     findings: BTreeMap<FindingKey, Finding>,
+    queue_groups: QueueGroups,
 }
 
 impl Differences {
@@ -334,9 +337,10 @@ impl Differences {
             if !open.contains_key(key) {
                 let (id, subject, _) = key;
                 let mut same = open.keys().filter(|it| it.0 == *id && it.1 == *subject);
+                let same = same.next().map(|(_, _, severity)| *severity);
                 found.push(Change::FindingClosed {
                     finding: finding.clone(),
-                    now: same.next().map(|(_, _, severity)| *severity),
+                    now: same.or_else(|| self.queue_groups.lasting_severity(finding, model, now)),
                     is_out_of_sight: is_out_of_sight(finding, &lost, model, now),
                 });
             }
@@ -348,6 +352,7 @@ impl Differences {
             finding: finding.clone(),
         }));
         self.findings = open;
+        self.queue_groups.update(model, now);
     }
 }
 
@@ -449,6 +454,7 @@ impl Change {
                 now,
                 is_out_of_sight,
             } => match now {
+                Some(now) if *now == finding.severity => format!("still {now}: {}", finding.title),
                 Some(now) => format!("now {now}, was {}: {}", finding.severity, finding.title),
                 None if *is_out_of_sight => format!("no longer known: {}", finding.title),
                 None => format!("cleared: {}", finding.title),

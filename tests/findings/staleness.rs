@@ -1,6 +1,6 @@
 //! What is said about a finding whose evidence is slow, old or out of sight.
 
-use crate::cluster::{Cluster, host};
+use crate::cluster::{Cluster, Life, host};
 use crate::samples::{HUNG, Past, WELL, flow};
 use crate::scene::{Scene, view};
 use crate::{VERSION, found, healthy};
@@ -69,4 +69,33 @@ fn samples_are_as_old_as_the_start_of_their_query() {
     let stalled = drafts.iter().find(|draft| draft.id() == "Q7").unwrap();
     let label = stalled.age_label(scene.now.wall);
     assert_eq!(label.as_deref(), Some("as of 50s ago"));
+}
+
+#[rstest]
+#[case::the_member_returns(&[0, 1, 2], &[2], &[], "cleared: 1 queue with a bare majority")]
+#[case::the_majority_returns(&[0, 1, 2], &[1, 2], &[2], "cleared: 1 queue without a majority")]
+#[case::the_majority_goes(&[0, 1, 2], &[2], &[1, 2], "now critical, was warning: 1 queue with a bare")]
+#[case::the_last_replica_goes(&[1, 2], &[2], &[1, 2], "still critical: 1 queue without a majority")]
+fn a_queue_is_cleared_only_if_it_got_better(
+    #[case] replicas: &[usize],
+    #[case] first_down: &[usize],
+    #[case] then_down: &[usize],
+    #[case] end: &str,
+) {
+    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let mut changes = Vec::new();
+    for down in [first_down, then_down] {
+        let well = Cluster::healthy().with_queue("orders", QueueType::Quorum, replicas);
+        let stop = |cluster: Cluster, member: &usize| cluster.with_life(*member, Life::Down);
+        let cluster = down.iter().fold(well, stop);
+        scene.passes(Duration::from_secs(1));
+        scene.sees(0, Payload::Queues(cluster.queue_page()));
+        changes = differences.look(&scene.model, &found(&scene), scene.now);
+    }
+    changes.retain(|change| matches!(change, Change::FindingClosed { .. }));
+    let lines: Vec<String> = changes.iter().map(Change::words).collect();
+    assert!(
+        matches!(&lines[..], [line] if line.starts_with(end)),
+        "{lines:?}"
+    );
 }

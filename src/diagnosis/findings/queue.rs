@@ -115,13 +115,12 @@ fn unsynchronised(model: &Model, rows: &[QueueRow]) -> Vec<Draft> {
     capped(model, lagging.map(finding).collect())
 }
 
-fn finding(
+/// The identity of the finding for queues that have this trouble and miss these nodes.
+pub(crate) fn queue_group(
     model: &Model,
     trouble: &Trouble,
     nodes: &[&NodeName],
-    rows: &[&QueueRow],
-    now: Moment,
-) -> Draft {
+) -> (Rule, Severity, Subject) {
     let (rule, severity) = match trouble {
         Trouble::Thin => (Rule::Q2, Severity::Warning),
         Trouble::Stopped(_) | Trouble::NoReplica | Trouble::NoMajority | Trouble::NoLeader => {
@@ -132,6 +131,17 @@ fn finding(
         [node] => Subject::Node((*node).clone()),
         _ => model.subject(),
     };
+    (rule, severity, subject)
+}
+
+fn finding(
+    model: &Model,
+    trouble: &Trouble,
+    nodes: &[&NodeName],
+    rows: &[&QueueRow],
+    now: Moment,
+) -> Draft {
+    let (rule, severity, subject) = queue_group(model, trouble, nodes);
     let count = match rows.len() {
         1 => "1 queue".to_owned(),
         several => format!("{several} queues"),

@@ -102,7 +102,7 @@ impl Rule {
         id.parse().unwrap_or(Self::Foreign)
     }
 
-    pub(super) fn id(self) -> &'static str {
+    pub(crate) fn id(self) -> &'static str {
         self.into()
     }
 
