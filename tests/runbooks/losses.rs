@@ -4,9 +4,12 @@ use crate::cluster::{Cluster, Queue, node};
 use crate::rotation::plan;
 use rmqtop::action::Action;
 use rmqtop::findings::what_if::what_if;
-use rmqtop::model::broker::QueueType;
+use rmqtop::model::broker::{QueueFigures, QueueType};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::subject::Subject;
+use rmqtop::runbook::draft::Proposal;
+use rmqtop::runbook::fence::Attestation;
+use rmqtop::runbook::{self, difference};
 use rstest::rstest;
 
 const RANKED: &str = "errors7 (700), errors6 (600), errors5 (500), errors4 (400), errors3 (300), \
@@ -67,4 +70,36 @@ fn a_stream_without_listed_replicas_is_promised_no_leader() {
     let impact = model.stop_impact(&node(2), now);
     assert_eq!(impact.leaders, 0);
     assert_eq!(impact.gap.unwrap(), "the replicas of events are not known");
+}
+
+/// A `leave` while one of the empty queues has these figures.
+fn leave_with(mut cluster: Cluster, messages: u64, consumers: u64) -> Proposal {
+    let now = Moment::ORIGIN;
+    cluster = cluster.with_queue("work", QueueType::Classic, &[2]);
+    let (mut model, mut page) = (cluster.model(now), cluster.queue_page());
+    page.rows.last_mut().unwrap().count(QueueFigures {
+        messages: Some(messages),
+        consumers: Some(consumers),
+        ..QueueFigures::default()
+    });
+    model.queues.succeed(page, now);
+    let leave = Action::Leave { node: node(2) };
+    let draft = runbook::draft(&leave, Attestation::default(), &model, now);
+    draft.unwrap().finish()
+}
+
+#[rstest]
+#[case::traffic(busy(), 20, 1, false)]
+#[case::a_backlog(busy(), 21, 1, true)]
+#[case::nobody_consumes(busy(), 1, 0, true)]
+#[case::the_first_loss(Cluster::healthy(), 1, 1, true)]
+fn a_leave_asks_again_when_an_empty_queue_fills(
+    #[case] cluster: Cluster,
+    #[case] messages: u64,
+    #[case] consumers: u64,
+    #[case] asks: bool,
+) {
+    let confirmed = leave_with(cluster.clone(), 0, consumers);
+    let news = difference::between(&confirmed, &leave_with(cluster, messages, consumers));
+    assert_eq!(!news.is_empty(), asks, "{news:?}");
 }

@@ -1,5 +1,6 @@
 //! The effects of stopping, draining or removing members. The figures come from `model::impact`.
 
+use super::difference::TRAFFIC;
 use super::effect::{Kind, Stake, Weight};
 use super::prelude::*;
 use super::rotation::{Seen, called, seen};
@@ -254,8 +255,12 @@ fn of_erased(
     (noun, fate): (&str, &str),
     target: Target<'_>,
 ) -> Option<Effect> {
-    // Empty queues come and go with their clients.
-    let backlogs = rows.iter().filter(|row| row.figures().messages > Some(0));
+    // Empty queues come and go with their clients, and a queue that is being consumed is seldom quite empty.
+    let backlogs = rows.iter().filter(|row| {
+        let figures = row.figures();
+        let is_consumed = figures.consumers > Some(0);
+        figures.messages > Some(if is_consumed { TRAFFIC } else { 0 })
+    });
     let backlogs =
         backlogs.map(|row| Stake::Backlog(qualified(&(row.vhost.clone(), row.name.clone()))));
     let stakes: Vec<Stake> = backlogs.chain([Stake::Erasure]).collect();

@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::fmt;
 
 /// A loss is much larger once it has more than doubled, and has grown by more than this many messages.
-const TRAFFIC: u64 = 20;
+pub(super) const TRAFFIC: u64 = 20;
 /// The same for the queues that go with their clients.
 const TRANSIENT_TRAFFIC: u64 = 1000;
 
