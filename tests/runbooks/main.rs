@@ -12,6 +12,8 @@ mod bootstrap;
 #[cfg(test)]
 mod caught_up;
 #[cfg(test)]
+mod cleanup;
+#[cfg(test)]
 #[path = "../support/cluster.rs"]
 mod cluster;
 #[cfg(test)]

@@ -146,6 +146,8 @@ pub enum CtlVerb {
     ForgetQueues(Forgotten),
     /// Takes a node that does not run as a member out of the Raft groups that belong to no queue.
     RemoveVotes(Forgotten),
+    /// Returns when every running member has finished its cleanup after the stop of another.
+    AwaitCleanup,
 }
 
 /// The member that a command removes from the cluster.
@@ -205,6 +207,10 @@ const QUORUM_BY_DEFAULT: [&str; 4] = [
     "--default-queue-type",
     "quorum",
 ];
+
+/// A member's node monitor does the cleanup itself, and answers only afterwards.
+const AWAIT_CLEANUP: &str =
+    "rpc:multicall(rabbit_mnesia:cluster_nodes(running), rabbit_node_monitor, partitions, []), ok.";
 
 /// An Erlang list of these nodes.
 fn atoms(nodes: &[NodeName]) -> String {
@@ -290,6 +296,7 @@ impl CtlVerb {
             }
             Self::QuorumByDefault => QUORUM_BY_DEFAULT.to_vec(),
             Self::ClearPemCache => vec!["eval", "ssl:clear_pem_cache()."],
+            Self::AwaitCleanup => vec!["eval", AWAIT_CLEANUP],
             Self::StopApp => vec!["stop_app"],
             Self::StartApp => vec!["start_app"],
             Self::Reset => vec!["reset"],

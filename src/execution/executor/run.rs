@@ -5,6 +5,7 @@
 mod adverts;
 mod aftermath;
 mod batch;
+mod cleanup;
 mod command;
 mod copies;
 mod failed_start;

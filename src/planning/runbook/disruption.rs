@@ -209,6 +209,7 @@ impl Site<'_> {
             | CtlVerb::CountMessages(_)
             | CtlVerb::QuorumByDefault
             | CtlVerb::ClearPemCache
+            | CtlVerb::AwaitCleanup
             | CtlVerb::SetMemoryWatermark { .. }
             | CtlVerb::SetDiskFreeLimit { .. }
             | CtlVerb::DropReplicas { .. }

@@ -303,6 +303,7 @@ fn is_harmless(step: &Step, model: &Model, now: Moment) -> bool {
             Some(
                 Change::Ctl {
                     verb: CtlVerb::GrowStreams { .. }
+                        | CtlVerb::AwaitCleanup
                         | CtlVerb::ForgetQueues(_)
                         | CtlVerb::RemoveVotes(_),
                     ..

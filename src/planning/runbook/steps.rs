@@ -1,6 +1,7 @@
 //! Owns the steps that several runbooks share, and the texts for states from which they cannot
 //! start. Each step is confirmed by another member if one can be asked.
 
+mod cleanup;
 mod service;
 
 use super::prelude::*;

@@ -53,6 +53,7 @@ pub(super) fn take_effect(cluster: &mut Cluster, at: usize, verb: &CtlVerb) {
         CtlVerb::QuietVhost { .. } | CtlVerb::CountMessages(_) | CtlVerb::QuorumByDefault => {
             panic!("no test of this cluster declares queues")
         }
+        CtlVerb::AwaitCleanup => {}
         CtlVerb::ClearPemCache => panic!("no listener of this cluster speaks TLS"),
         CtlVerb::SetDiskFreeLimit { .. } => panic!("no disk of this cluster is full"),
         CtlVerb::SetClusterName { name } => name.as_str().clone_into(&mut cluster.name),

@@ -62,7 +62,7 @@ impl Run<'_> {
     /// sent, or the cluster shows that it had no effect; then the step is run normally.
     pub(super) async fn aftermath(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let earlier = self.earlier.get(&index).copied()?;
-        if step.change.as_ref().is_some_and(is_repeatable) {
+        if step.change.as_ref().is_some_and(is_repeatable) || step.awaits_cleanup() {
             return None;
         }
         let begun = Instant::now();

@@ -2,7 +2,7 @@
 //! then the command's result and its effect.
 
 use super::words::{CommandEnd, LEFT_BEFORE, no_audit_no_action};
-use super::{Run, Sent, command};
+use super::{Run, Sent, cleanup, command};
 use crate::executor::control::Stop;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
@@ -19,6 +19,7 @@ fn time_left(step: &Step, begun: Instant) -> Duration {
         Some(Change::Messages { .. }) => command::COUNTED,
         // The run goes on either way, and nothing more follows from a command that has ended.
         Some(Change::Queues { .. }) if step.goes_on => Duration::ZERO,
+        Some(_) if step.awaits_cleanup() => Duration::ZERO,
         Some(_) | None => step.deadline.saturating_sub(begun.elapsed()),
     }
 }
@@ -79,6 +80,7 @@ impl Run<'_> {
         let end = command::end(change, outcome, &self.setting.model.aim)
             .or_else(|| command::of_purge(step, outcome))
             .or_else(|| command::of_vote_removal(step, outcome))
+            .or_else(|| cleanup::end(step, outcome))
             .or_else(|| command::of_data_replacement(step, outcome));
         end.map_or(Ok(ended), |end| Err(self.with_details(end)))
     }

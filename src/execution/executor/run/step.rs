@@ -72,6 +72,7 @@ impl Run<'_> {
                 Some(change) => self.act(index, step, change, None).await,
             },
         };
+        let outcome = self.despite_cleanup(step, outcome);
         Box::pin(self.explain_failure(index, step, outcome)).await
     }
 

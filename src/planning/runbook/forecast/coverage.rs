@@ -52,6 +52,7 @@ pub(super) fn is_plain(step: &Step, model: &Model) -> bool {
             verb,
             CtlVerb::StopApp
                 | CtlVerb::StartApp
+                | CtlVerb::AwaitCleanup
                 | CtlVerb::Reset
                 | CtlVerb::JoinCluster { .. }
                 | CtlVerb::ChangeClusterNodeType { .. }

@@ -57,6 +57,7 @@ impl World {
             | CtlVerb::CountMessages(_)
             | CtlVerb::QuorumByDefault
             | CtlVerb::ClearPemCache
+            | CtlVerb::AwaitCleanup
             | CtlVerb::ForgetQueues(_)
             | CtlVerb::ShrinkStreams { .. } => self.takes(Reply::done()),
             CtlVerb::GrowStreams { onto, .. } => self.set_vote(onto, Seats::remove),

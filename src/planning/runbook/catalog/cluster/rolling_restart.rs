@@ -306,7 +306,7 @@ fn member(
     } else {
         steps.extend(rotation::drained(target, &orders, drain));
         steps.push(target.stop_node().only_if(drained));
-        steps.extend(start);
+        steps.extend(target.after_cleanup(start));
     }
     steps.push(caught_up(target));
     steps.extend(mirror::sync_steps(target, "sync", by_hand));

@@ -191,7 +191,7 @@ pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refused>
 /// If the app is already stopped, it is only started.
 pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refused> {
     refuse_if_removed(target, &mut Checks::new(target.action))?;
-    let start = vec![target.start_app()];
+    let start = target.after_cleanup(vec![target.start_app()]);
     stopping_app(
         target,
         "restarts its app",
@@ -233,7 +233,7 @@ pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refused
         Target::is_up,
         "and this needs its Erlang VM to be up",
     )?;
-    let steps = rotation::started(target, vec![target.start_app()]);
+    let steps = rotation::started(target, target.after_cleanup(vec![target.start_app()]));
     checks.plan(target, Vec::new(), steps)
 }
 
@@ -278,7 +278,7 @@ pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refuse
         // systemd may begin the next attempt at any moment, and a start only joins that.
         start.before.clear();
     }
-    let steps = rotation::started(target, target.unlimited(start));
+    let steps = rotation::started(target, target.after_cleanup(target.unlimited(start)));
     checks.plan(target, Vec::new(), steps)
 }
 
@@ -297,7 +297,7 @@ pub(in crate::runbook) fn stop_node(
 pub(in crate::runbook) fn restart_node(target: Target<'_>) -> Result<Draft, Refused> {
     let (mut checks, step) = to_stop(target);
     checks.make(&DATA_THERE, target);
-    let start = target.unlimited(target.start_node());
+    let start = target.after_cleanup(target.unlimited(target.start_node()));
     when_asked(
         target,
         checks,

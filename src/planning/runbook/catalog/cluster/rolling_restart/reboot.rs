@@ -249,9 +249,18 @@ impl Machine<'_> {
     /// remaining connections, so the VIP moves first: clients that reconnect go straight to another member.
     pub(super) fn rebooted(&self, mut drained: Vec<Step>, is_drained: Vec<Question>) -> Vec<Step> {
         let last = drained.pop();
-        let after = [self.reboot(is_drained), self.back()];
-        drained.extend(self.hands_over());
-        drained.into_iter().chain(last).chain(after).collect()
+        drained.extend(self.hands_over().into_iter().chain(last));
+        let (target, mut before) = (self.target, is_drained);
+        let cleanup = target.await_cleanup();
+        // The cleanup begins when the app stops. A stopped container might not start with its host.
+        if cleanup.is_some() && !target.lacks_safe_drain() {
+            let stop = target.stop_app().only_if(before);
+            before = [stop.after.clone(), vec![target.others_unchanged()]].concat();
+            drained.push(stop);
+        }
+        drained.extend(cleanup);
+        drained.extend([self.reboot(before), self.back()]);
+        drained
     }
 
     fn hands_over(&self) -> Option<Step> {
