@@ -1,9 +1,10 @@
 //! Before 3.11, a member with many queues starts only after the other members' cleanup.
 
-use crate::cluster::{Cluster, node};
+use crate::cluster::{Cluster, host, node};
 use crate::doubles::{Act, Reply, World, act};
 use rmqtop::action::{Action, RestartManner};
 use rmqtop::model::broker::QueueType;
+use rmqtop::model::inventory::Access;
 use rmqtop::model::moment::Moment;
 use rmqtop::runbook;
 use rstest::rstest;
@@ -43,6 +44,18 @@ fn only_old_releases_with_many_queues_wait(#[case] action: Action, #[case] expec
         let planned = steps(&cluster(version, queues), &action);
         assert!(!planned.contains("cleanup"), "{planned}");
     }
+}
+
+#[test]
+fn the_members_own_host_asks_if_no_other_takes_commands() {
+    let mut model = cluster("3.10.8", 60).model(Moment::ORIGIN);
+    for other in &mut model.inventory.hosts[..2] {
+        other.access = Access::None;
+    }
+    let action = Action::RestartApp { node: node(2) };
+    let plan = runbook::plan(&action, &model, Moment::ORIGIN).unwrap();
+    let wait = plan.steps.iter().find(|step| step.awaits_cleanup());
+    assert_eq!(wait.map(|step| &step.host), Some(&host(2)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -46,3 +46,25 @@ case_a_host_reboots_only_after_the_cleanup_of_its_queues() {
     declare_queues_on_third
     restart_beside_slow_cleanup rolling-restart --only "$THIRD" --reboot
 }
+
+case_the_cleanup_is_awaited_with_ssh_to_one_host() {
+    local other
+    use_up_lab
+    declare_queues_on_third
+    for other in rabbit-node1 rabbit-node2; do sed -i "/^ssh = \"root@${LAB_ADDRESS[$other]}\"/d" "$(config_file)"; done
+    sed -i -E 's/, socket = "[^"]*"//' "$(config_file)"
+    restart_beside_slow_cleanup restart-node "$THIRD"
+}
+
+case_a_resume_waits_for_the_cleanup_again() {
+    use_up_lab
+    declare_queues_on_third
+    delay_cleanup
+    begin restart restart-app "$THIRD"
+    while_running "the wait has begun" sent_by restart rabbit_node_monitor
+    kill_rmqtop
+    rmqtop resume "$(newest_run)" --execute --confirm "$THIRD" --confirm lab
+    expect_code 0
+    eventually 60 "the cleanup was held, and has ended" cleanup_has_ended
+    expect_same "the queues that take messages" 300 "$(routed_queues)"
+}

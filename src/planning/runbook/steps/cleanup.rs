@@ -11,15 +11,17 @@ const DEADLINE: Duration = Duration::from_secs(600);
 const MANY_QUEUES: u64 = 50;
 
 impl Target<'_> {
-    /// `None` if the start cannot overtake the cleanup, or no other member can be asked.
+    /// `None` if the start cannot overtake the cleanup, or no other member runs.
     pub(crate) fn await_cleanup(self) -> Option<Step> {
         let Self { model, now, .. } = self;
         let version = model.capability(now).version?;
         let is_racy = version.has(Feature::UnroutesDownQueues)
             && model.queue_count(now).is_none_or(|all| all >= MANY_QUEUES)
             && !self.is_outside();
-        let (keeper, _) = self.keeper().filter(|(_, reached)| is_racy && *reached)?;
-        let host = model.inventory.host_of(&keeper)?.name.clone();
+        let (keeper, is_reached) = self.keeper().filter(|_| is_racy)?;
+        // The member's own host can ask too, unless its tools are in a container that has stopped.
+        let keepers_host = model.inventory.host_of(&keeper).filter(|_| is_reached);
+        let host = keepers_host.unwrap_or(self.host).name.clone();
         let title = format!(
             "wait until the others have released the queues of {}",
             self.node
