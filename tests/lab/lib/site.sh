@@ -4,7 +4,8 @@
 
 SITE_APT=(python3-pip python3-pika python3-celery python3-oslo.messaging python3-qpid-proton python3-stomp)
 SITE_PIP=(rstream==1.1.1)
-SITE_NPM=(amqplib@2.4.4 mqtt@5.17.0)
+SITE_NODE=26
+SITE_NPM=(amqplib@2.4.6 mqtt@5.18.1)
 
 SITE_STATE=$LAB_STATE/site
 SITE_PLUGINS=(rabbitmq_{management,prometheus,mqtt,stomp,stream,stream_management})
@@ -26,7 +27,8 @@ install_clients() (
     exec 6> "$LAB_CACHE/clients.lock"
     flock 6
     install_packages "${SITE_APT[@]}"
-    command -v npm > /dev/null || install_packages npm
+    node -e "process.exit(+(parseInt(process.versions.node) < $SITE_NODE))" 2> /dev/null ||
+        die "the clients need Node.js $SITE_NODE or later (https://nodejs.org)"
     folder=$(client_libraries)
     [[ ! -e $folder/complete ]] || return 0
     say "installing ${SITE_PIP[*]} ${SITE_NPM[*]}"
