@@ -177,21 +177,15 @@ fn press(app: &mut App, chord: &str) -> anyhow::Result<()> {
 fn stock_table(page: &QueuePage) {
     let rows = page.rows.iter().map(|row| {
         let figures = row.figures();
-        let figure = |figure: Option<u64>| figure.map(format::count).unwrap_or_default();
+        let figure = |figure: Option<u64>| figure.map_or_default(format::count);
         Row::new([
             row.name.to_string(),
             row.vhost.to_string(),
             "quorum".to_owned(),
-            row.leader
-                .as_ref()
-                .map(ToString::to_string)
-                .unwrap_or_default(),
+            row.leader.as_ref().map_or_default(ToString::to_string),
             figure(figures.ready),
             figure(figures.unacknowledged),
-            row.state
-                .as_ref()
-                .map(ToString::to_string)
-                .unwrap_or_default(),
+            row.state.as_ref().map_or_default(ToString::to_string),
         ])
     });
     let table = Table::new(rows, [Constraint::Fill(1); 7]);

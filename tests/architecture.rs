@@ -1,7 +1,5 @@
 //! Checks what Cargo cannot see: the layers inside each crate, which modules are pure, and the rules for files.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use regex::Regex;
 use rmqtop::action::Runbook;
 use std::fs;

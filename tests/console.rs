@@ -1,13 +1,7 @@
 //! Tests the console without a terminal: renders screens as text at every size, and sends keys
 //! through the real input, update and draw code.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::string_slice,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
+#![expect(clippy::string_slice, reason = "a test fails by panicking")]
 #![expect(dead_code, reason = "not every test uses all of what tests share")]
 
 #[path = "console/action_keys.rs"]

@@ -1,10 +1,5 @@
 //! States of the article's cluster and the findings that must, and must not, follow from them.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test fails by panicking"
-)]
 #![expect(dead_code, reason = "not every test uses all of what tests share")]
 
 #[path = "findings/adverts.rs"]

@@ -1,12 +1,6 @@
 //! Replays real outages, and judges what the console and `history` say at every moment against what was done. The
 //! judge reads types, never sentences. `tests/run record` records them again.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 #[path = "outages/faults.rs"]
 mod faults;
 #[path = "outages/judge.rs"]

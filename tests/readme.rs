@@ -1,11 +1,7 @@
 //! The README and the manual stay short and true: their tables match the program, their links lead
 //! somewhere, and their commands work.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::string_slice,
-    reason = "a test fails by panicking"
-)]
+#![expect(clippy::string_slice, reason = "a test fails by panicking")]
 
 #[path = "readme/examples.rs"]
 mod examples;

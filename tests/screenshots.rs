@@ -2,13 +2,7 @@
 //! picture that differs from the one in the repository is a failure: look at both, then accept the
 //! new one with `RMQTOP_BLESS=1`. The README's animation is made and compared in the same way.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::string_slice,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
+#![expect(clippy::string_slice, reason = "a test fails by panicking")]
 #![expect(dead_code, reason = "not every test uses all of what tests share")]
 
 #[path = "support/cluster.rs"]

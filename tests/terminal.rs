@@ -1,12 +1,6 @@
 //! The binary in a pseudo-terminal: it starts, follows a resize, and restores the terminal whatever
 //! ends it (a key, a signal, a panic).
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 #[path = "terminal/closing.rs"]
 mod closing;
 #[path = "terminal/plans.rs"]

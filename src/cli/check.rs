@@ -138,8 +138,7 @@ pub(super) async fn run_given(
         let next = boot
             .remedy
             .as_ref()
-            .map(|step| format!("; next: {step}"))
-            .unwrap_or_default();
+            .map_or_default(|step| format!("; next: {step}"));
         super::output::say(format_args!(
             "{}: {}{next}",
             boot.title,

@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Runs that have ended are listed for this long.
-const DAY: Duration = Duration::from_secs(24 * 3600);
+const DAY: Duration = Duration::from_hours(24);
 const QUEUES: usize = 10;
 const CHANGES: usize = 200;
 

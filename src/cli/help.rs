@@ -115,7 +115,7 @@ fn listing(command: Command, examples: &str, sections: &[Section]) -> Command {
             writeln!(
                 text,
                 "  {name:width$}  {}",
-                about.map(ToString::to_string).unwrap_or_default()
+                about.map_or_default(ToString::to_string)
             )
             .ok();
         }

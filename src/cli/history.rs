@@ -289,15 +289,13 @@ impl Page<'_> {
             .duration_since(chronicle.window.since)
             .as_hours()
             > 24;
-        let worst = worst
-            .map(|worst| {
-                format!(
-                    "; the worst at {}: {}",
-                    self.time(worst.start, if is_long { "%b %-d %H:%M" } else { "%H:%M" }),
-                    worst.headline()
-                )
-            })
-            .unwrap_or_default();
+        let worst = worst.map_or_default(|worst| {
+            format!(
+                "; the worst at {}: {}",
+                self.time(worst.start, if is_long { "%b %-d %H:%M" } else { "%H:%M" }),
+                worst.headline()
+            )
+        });
         match (incidents.len(), read_part(chronicle)) {
             (0, None) => format!("{cluster}: it is not known what happened {span}"),
             (0, Some(part)) if part == chronicle.window => {

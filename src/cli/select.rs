@@ -185,8 +185,7 @@ pub(super) fn is_configured(common: &Common) -> bool {
 
 pub(super) fn confirm_rule(common: &Common, cluster: &str) -> ConfirmRule {
     let path = path(common).ok().filter(|_| is_configured(common));
-    path.map(|path| config::file::confirm_rule(&path, cluster))
-        .unwrap_or_default()
+    path.map_or_default(|path| config::file::confirm_rule(&path, cluster))
 }
 
 /// The folder of a cluster's procedures.

@@ -16,7 +16,7 @@ fn client(port: u64, user: &str, name: &str) -> ConnectionRow {
             .as_str()
             .into(),
         user: Some(user.into()),
-        given_name: Some(name.into()).filter(|_| !name.is_empty()),
+        given_name: (!name.is_empty()).then_some(name.into()),
         ..ConnectionRow::default()
     }
 }

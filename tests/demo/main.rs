@@ -1,13 +1,6 @@
 //! Runs the real program against the embedded cluster. Sources, findings, plans, guard, executor
 //! and journal are production code; only the cluster is simulated.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a test fails by panicking"
-)]
-
 mod advice;
 mod clients;
 mod definitions;

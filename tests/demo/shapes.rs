@@ -90,6 +90,7 @@ async fn page(demo: &Demo) -> String {
         .unwrap()
 }
 
+#[expect(deprecated, reason = "the program uses ring")]
 fn client() -> reqwest::Client {
     // The crate's own provider, installed once for the process.
     drop(rustls::crypto::ring::default_provider().install_default());

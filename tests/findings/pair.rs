@@ -73,10 +73,10 @@ impl Pair {
     }
 
     pub(crate) fn held_by(mut self, hosts: &[usize]) -> Self {
-        for host in 0..2 {
-            self.lists[host].clear();
+        for (host, list) in self.lists.iter_mut().enumerate() {
+            list.clear();
             if hosts.contains(&host) {
-                self.lists[host].push((VIP, "eth0", Dad::Settled));
+                list.push((VIP, "eth0", Dad::Settled));
             }
         }
         self

@@ -18,7 +18,7 @@ fn second(instance: &mut VrrpInstance) {
 /// Both with the same check, which passes on the second host.
 fn pair(weight: Option<i32>) -> Pair {
     let checks = |instance: &mut VrrpInstance| {
-        instance.checks = weight.map(weighed).unwrap_or_default();
+        instance.checks = weight.map_or_default(weighed);
         second(instance);
     };
     let pair = Pair::well().config(0, checks).config(1, checks);

@@ -19,7 +19,7 @@ impl Cluster {
                 bound: None,
             })
         };
-        let members = self.second.map(|_| self.members()).unwrap_or_default();
+        let members = self.second.map_or_default(|_| self.members());
         members.into_iter().flat_map(of_one).collect()
     }
 

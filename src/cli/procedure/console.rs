@@ -130,7 +130,7 @@ async fn watch_folders(site: Site, news: Sender) {
         let written = signature(journals.as_ref());
         if written != journals_seen || records.iter().any(|record| record.is_live) {
             journals_seen = written;
-            let fresh = state.as_ref().map(recent).unwrap_or_default();
+            let fresh = state.as_ref().map_or_default(recent);
             if fresh != records {
                 records = fresh;
                 news.send(News::Journals(records.clone())).ok();

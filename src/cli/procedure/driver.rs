@@ -149,7 +149,7 @@ impl<O: Operator> Driver<'_, O> {
             // Its run may have ended unseen, or somebody has resumed it.
             let outcome = self.run_of(step).and_then(|run| run.outcome);
             let goes_on = if let Some(done) = outcome.filter(RunOutcome::is_done) {
-                let output = self.run_of(step).as_ref().map(account).unwrap_or_default();
+                let output = self.run_of(step).as_ref().map_or_default(account);
                 self.end(step, outcome_of(done), output)?;
                 true
             } else if *self.interrupts.borrow() > 0 {
@@ -269,7 +269,7 @@ impl<O: Operator> Driver<'_, O> {
                     process: process.id,
                 })?;
                 let steps = &self.journal.record.procedure.steps;
-                let limit = steps.get(step).map(|step| step.timeout).unwrap_or_default();
+                let limit = steps.get(step).map_or_default(|step| step.timeout);
                 let abort = interrupted(self.interrupts.clone(), 2);
                 process
                     .finish(limit, abort, |lines| self.operator.output(lines))
@@ -330,7 +330,7 @@ impl<O: Operator> Driver<'_, O> {
         let run = self
             .run_of(step)
             .filter(|_| !matches!(outcome, Outcome::NotRun(_)));
-        self.end(step, outcome, run.as_ref().map(account).unwrap_or_default())
+        self.end(step, outcome, run.as_ref().map_or_default(account))
     }
 }
 

@@ -129,9 +129,8 @@ impl App {
             || open.iter().any(|it| matches!(it, Subject::Application(_)));
         let basis = is_shown.then(|| self.client_generation());
         if std::mem::replace(&mut self.links.grouped_for, basis) != basis {
-            self.links.applications = basis
-                .map(|_| self.model.applications(self.links.grouping, at))
-                .unwrap_or_default();
+            self.links.applications =
+                basis.map_or_default(|_| self.model.applications(self.links.grouping, at));
         }
     }
 

@@ -11,11 +11,11 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// How far back the operator can go.
-pub(super) const SPAN: Duration = Duration::from_secs(30 * 60);
+pub(super) const SPAN: Duration = Duration::from_mins(30);
 /// The time between two snapshots.
 const EVERY: Duration = Duration::from_secs(10);
 /// Of older snapshots only every second one is kept.
-const RECENT: Duration = Duration::from_secs(10 * 60);
+const RECENT: Duration = Duration::from_mins(10);
 /// Queues, clients and other resources may be many, so their lists are kept less often …
 const LISTS_EVERY: Duration = Duration::from_secs(60);
 /// … and not at all if they are longer than this.

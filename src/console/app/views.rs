@@ -147,11 +147,7 @@ impl App {
 
     /// Applies the choices of an earlier session.
     pub(super) fn recall(&mut self, views: &Views) {
-        self.mutes = views
-            .0
-            .get(FINDINGS)
-            .map(|it| it.muted.clone())
-            .unwrap_or_default();
+        self.mutes = views.0.get(FINDINGS).map_or_default(|it| it.muted.clone());
         for list in self.panes.lists() {
             if let Some(view) = views.0.get(list.id()) {
                 let headings = list.headings();

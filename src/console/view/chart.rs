@@ -187,10 +187,7 @@ impl Chart {
                 .then_some(top)
                 .or(is_middle.then_some(top / 2.0));
             let mut line = vec![
-                scene.span(
-                    Role::Dim,
-                    format!("{:>5}", value.map(label).unwrap_or_default()),
-                ),
+                scene.span(Role::Dim, format!("{:>5}", value.map_or_default(label))),
                 scene.span_raw(Role::Faint, if value.is_some() { tick } else { wall }),
             ];
             if oldest == 0.0 && row == rows / 2 {

@@ -93,7 +93,7 @@ impl Picture {
     }
 
     fn part(&mut self, part: &[Cell], left: f32, top: f32) -> fmt::Result {
-        let style = part.first().map(Cell::style).unwrap_or_default();
+        let style = part.first().map_or_default(Cell::style);
         let (ink, ground) = self.colors(style);
         if ground != hex(self.ground) {
             let (wide, fill) = (pixels(part.len()), ground.unwrap_or_default());

@@ -37,7 +37,7 @@ impl JournalPart {
 }
 
 pub(super) fn print(of: Option<&RunId>) -> Argv {
-    script(JOURNALS, [&of.map(plain).unwrap_or_default()])
+    script(JOURNALS, [&of.map_or_default(plain)])
 }
 
 /// Sanitises the run id for use as a file name.

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use topology::{Item, Kind, Verb, placed};
 
-const KEPT: Duration = Duration::from_secs(1800);
+const KEPT: Duration = Duration::from_mins(30);
 const MOST: usize = 400;
 
 #[derive(Debug, Clone, Default)]

@@ -102,19 +102,16 @@ impl Incident {
         let length = self
             .end
             .filter(|end| *end > self.start)
-            .map(|_| format!(" ({})", self.length()))
-            .unwrap_or_default();
+            .map_or_default(|_| format!(" ({})", self.length()));
         let words = self
             .cause
             .as_ref()
             .filter(|_| self.kind.is_symptom())
-            .map(|words| format!(": {words}"))
-            .unwrap_or_default();
+            .map_or_default(|words| format!(": {words}"));
         let effect = self
             .worst_effect
             .as_ref()
-            .map(|effect| format!("; {effect}"))
-            .unwrap_or_default();
+            .map_or_default(|effect| format!("; {effect}"));
         format!("{}{length}{words}{effect}", self.title)
     }
 

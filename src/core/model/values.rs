@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn durations_are_read_as_typed() {
         for text in ["1d 12h", "36H", " 1.5d ", "2160 min", "P1DT12H"] {
-            assert_eq!(duration(text), Ok(Duration::from_secs(36 * 3600)), "{text}");
+            assert_eq!(duration(text), Ok(Duration::from_hours(36)), "{text}");
         }
         for text in ["", "5", "-1d", "1 month", "infd"] {
             assert!(duration(text).is_err(), "{text}");

@@ -268,9 +268,9 @@ pub(super) fn of_channels(
             .unsigned_abs()
             .checked_sub(row.connected_at?)
     });
-    let trend = since
-        .map(|millis| format!(", gathered within {}", age(Duration::from_millis(millis))))
-        .unwrap_or_default();
+    let trend = since.map_or_default(|millis| {
+        format!(", gathered within {}", age(Duration::from_millis(millis)))
+    });
     if let Some(row) = fullest {
         let close = on_cluster(model, Runbook::ConnectionClose.command().word(&row.name));
         finding.causes = vec![

@@ -40,10 +40,7 @@ impl Remedy {
     ) -> Self {
         let command = Suggestion::answering(runbook, answers);
         Self {
-            answers: command
-                .action()
-                .map(|action| action.answers())
-                .unwrap_or_default(),
+            answers: command.action().map_or_default(|action| action.answers()),
             ..command.into()
         }
     }

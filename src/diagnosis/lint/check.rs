@@ -216,12 +216,7 @@ pub(super) fn controls_haproxy(line: &str) -> bool {
 fn finds_itself(source: &Document, commands: &[Vec<String>]) -> bool {
     let is_named = name(&source.name).contains("haproxy");
     let has = |words: &[String], word: &str| words.iter().any(|it| it == word);
-    let tool = |words: &[String]| {
-        words
-            .first()
-            .map(|word| name(word).to_owned())
-            .unwrap_or_default()
-    };
+    let tool = |words: &[String]| words.first().map_or_default(|word| name(word).to_owned());
     let greps = |words: &&Vec<String>| ["grep", "egrep"].contains(&tool(words).as_str());
     let lists = commands
         .iter()

@@ -291,10 +291,7 @@ impl Linted {
                 Some((Fit::Fits, None)) => continue,
                 Some((Fit::Unchecked, _)) => "this release has no such check".to_owned(),
                 Some((Fit::Unknown(why), _)) => why,
-                None => reading
-                    .failure()
-                    .map(ToString::to_string)
-                    .unwrap_or_default(),
+                None => reading.failure().map_or_default(ToString::to_string),
             };
             self.hints.push(format!(
                 "{program} on {name} did not check its own file: {why}"

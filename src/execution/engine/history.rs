@@ -205,16 +205,12 @@ fn past_run(record: &RunRecord) -> Option<PastRun> {
     let left = record
         .standing()
         .filter(|_| record.is_finished())
-        .map(|[_, left]| format!("; {left}"))
-        .unwrap_or_default();
+        .map_or_default(|[_, left]| format!("; {left}"));
     Some(PastRun {
         title: format!(
             "the runbook {}{}: {outcome}{left}",
             action.runbook(),
-            target
-                .as_ref()
-                .map(|name| format!(" {name}"))
-                .unwrap_or_default()
+            target.as_ref().map_or_default(|name| format!(" {name}"))
         ),
         author: format!("{} as {}", record.who, record.run),
         start: record.started,

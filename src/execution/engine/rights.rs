@@ -171,7 +171,7 @@ impl Engine {
     async fn logins(&self) -> BTreeMap<HostName, Result<Sudoer, RemoteError>> {
         let asked = self.links.iter().map(|(name, link)| async move {
             let host = self.cluster.inventory.host(name);
-            let of = host.map(sudo::all_programs).unwrap_or_default();
+            let of = host.map_or_default(sudo::all_programs);
             let of = of.into_iter().collect();
             let answer = link.read(&Read::Rights { of }, HOST_LIMIT).await;
             (

@@ -72,8 +72,7 @@ pub fn confirm_rule(path: &Path, cluster: &str) -> ConfirmRule {
     raw.map_or(ConfirmRule::Strict, |raw| {
         raw.clusters
             .get(cluster)
-            .map(|cluster| cluster.confirm)
-            .unwrap_or_default()
+            .map_or_default(|cluster| cluster.confirm)
     })
 }
 

@@ -423,8 +423,7 @@ fn with_programs(facts: &HostFacts, broker: &BrokerFacts, address: String) -> Fo
             .who
             .installation()
             .filter(|_| !facts.brokers.is_empty())
-            .map(|it| it.keys())
-            .unwrap_or_default(),
+            .map_or_default(|it| it.keys()),
         ..FoundHost::default()
     }
 }

@@ -272,7 +272,7 @@ async fn facts_of(link: &dyn Observe, node: NodeName) -> Result<BrokerFacts, Str
         is_khepri: said.khepri,
         vhosts: said.vhosts,
         users: users.ok().and_then(|output| self::users(&output.stdout)),
-        addresses: names.map(|output| addresses(&output)).unwrap_or_default(),
+        addresses: names.map_or_default(|output| addresses(&output)),
     })
 }
 

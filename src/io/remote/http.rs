@@ -85,7 +85,7 @@ impl From<&Management> for Trust {
 /// files, so it must run on a blocking thread.
 pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Client, HttpFault> {
     // Installing the provider a second time fails, which is fine.
-    let _installed = rustls::crypto::ring::default_provider().install_default();
+    let _installed = super::tls::crypto_provider().install_default();
     let mut builder = reqwest::Client::builder()
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())

@@ -3,6 +3,7 @@
 
 use crate::input::{self, FILE_MB};
 use crate::model::observation::FailureKind;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
@@ -62,9 +63,18 @@ fn flaw(error: &io::Error) -> Option<CertificateError> {
     Some(why.clone())
 }
 
+/// The cryptography of every TLS connection.
+#[expect(
+    deprecated,
+    reason = "ring lacks a post-quantum key exchange, but is small and builds for every target"
+)]
+pub(crate) fn crypto_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
 async fn config(ca_file: Option<&Path>, client_cert: Option<&Path>) -> Result<ClientConfig, Fault> {
     let fault = |error: rustls::Error| (FailureKind::Tls, format!("TLS failed: {error}"));
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(crypto_provider());
     let builder = ClientConfig::builder_with_provider(provider);
     let builder = builder
         .with_safe_default_protocol_versions()
@@ -130,7 +140,7 @@ pub(crate) mod tests {
     pub(crate) fn acceptor(file: &str) -> TlsAcceptor {
         let certificate = CertificateDer::from_pem_file(fixture(file)).unwrap();
         let key = PrivateKeyDer::from_pem_file(fixture("key.pem")).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(super::crypto_provider());
         let builder = ServerConfig::builder_with_provider(provider);
         let builder = builder.with_safe_default_protocol_versions().unwrap();
         let config = builder

@@ -36,7 +36,7 @@ use url::{names_a_user, origin, subject};
 const REJECTED_PAUSE: Duration = Duration::from_secs(60);
 /// How long a token is used. Most are valid for five minutes or more; one that expires earlier is
 /// replaced when it is rejected.
-const TOKEN_AGE: Duration = Duration::from_secs(4 * 60);
+const TOKEN_AGE: Duration = Duration::from_mins(4);
 /// The minimum age of a rejected token for an immediate refresh, unless it has worked: if a fresh token is rejected,
 /// the next one would be too.
 const TOKEN_IN_USE: Duration = Duration::from_secs(10);

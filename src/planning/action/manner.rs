@@ -134,7 +134,7 @@ pub struct Patience(Duration);
 
 impl Patience {
     /// The upper limit: a longer deadline is as good as none.
-    const LONGEST: Duration = Duration::from_secs(24 * 3600);
+    const LONGEST: Duration = Duration::from_hours(24);
 
     /// The time.
     pub fn span(self) -> Duration {

@@ -108,11 +108,9 @@ pub(super) fn missing_permission(Asked { action, model, .. }: Asked<'_>) -> Opti
             "the user {user} has no permission to {} in vhost {vhost}",
             and(lacking)
         ))
-        .instead(
-            grant
-                .map(|action| advice!("grant it: {}", Suggestion::from(&action).bare(&model.aim)))
-                .unwrap_or_default(),
-        )
+        .instead(grant.map_or_default(|action| {
+            advice!("grant it: {}", Suggestion::from(&action).bare(&model.aim))
+        }))
     })
 }
 

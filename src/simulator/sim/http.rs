@@ -230,9 +230,7 @@ async fn serve(request: hyper::Request<Incoming>, site: Site, stage: Stage) -> i
     let body = http_body_util::Limited::new(body, BODY_LIMIT)
         .collect()
         .await;
-    let body = body
-        .map(http_body_util::Collected::to_bytes)
-        .unwrap_or_default();
+    let body = body.map_or_default(http_body_util::Collected::to_bytes);
     match stage.with(|world| site.manner(world)) {
         Manner::Open => {}
         Manner::Mute | Manner::Silent => std::future::pending().await,

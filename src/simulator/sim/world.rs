@@ -55,7 +55,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// shortened.
 const TICKTIME: Duration = Duration::from_secs(5);
 /// Uptime of the hosts when the simulation begins.
-pub const AGE: Duration = Duration::from_secs(3 * 86_400);
+pub const AGE: Duration = Duration::from_hours(72);
 /// The hosts' wall-clock time at the start of the simulation, unless overridden.
 const CLOCK: Timestamp = Timestamp::constant(1_795_356_000, 0);
 /// The backend of the brokers.

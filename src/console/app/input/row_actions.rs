@@ -192,8 +192,8 @@ impl App {
             .queues
             .last()
             .is_some_and(crate::model::list::Page::is_long);
-        let queue = Some(subject)
-            .filter(|_| !is_long)
+        let queue = (!is_long)
+            .then_some(subject)
             .and_then(|subject| model.queue_row(subject));
         if action == RowAction::QueueSync {
             return model.capability(now).has_mirroring() != Some(false)

@@ -114,7 +114,7 @@ impl Confirm {
             offer,
             tier,
             demands: demands(&confirm.plan, tier),
-            aliases: node.map(|node| host_names(model, node)).unwrap_or_default(),
+            aliases: node.map_or_default(|node| host_names(model, node)),
             ..confirm
         }
     }

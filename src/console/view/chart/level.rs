@@ -114,10 +114,7 @@ impl Level {
                 .then_some(top)
                 .or(limit.filter(|_| has_limit));
             let scale = vec![
-                scene.span(
-                    Role::Dim,
-                    format!("{:>5}", value.map(label).unwrap_or_default()),
-                ),
+                scene.span(Role::Dim, format!("{:>5}", value.map_or_default(label))),
                 scene.span(
                     Role::Faint,
                     value.map_or(scene.theme.sign(Glyph::Wall), |_| tick),

@@ -257,7 +257,7 @@ fn quiet(scene: &Scene<'_>, finding: &Draft) -> Vec<Span<'static>> {
     let words = format!(
         " {}{}{}",
         finding.title,
-        age.map(|age| format!(" · {age}")).unwrap_or_default(),
+        age.map_or_default(|age| format!(" · {age}")),
         reason.unwrap_or_default()
     );
     vec![

@@ -326,11 +326,11 @@ pub(super) fn of_application(page: &mut Page<'_>, name: &ApplicationName) {
             .is_some_and(|client| client.application == *name)
     };
     let lost = totals(page, |row| {
-        Some((row.vhost.clone(), row.exchange.clone()?))
-            .filter(|_| row.target == Target::Nowhere && is_own(row))
+        (row.target == Target::Nowhere && is_own(row))
+            .then_some((row.vhost.clone(), row.exchange.clone()?))
     });
     let queues = totals(page, |row| {
-        Some((row.vhost.clone(), row.queue()?.clone())).filter(|_| is_own(row))
+        is_own(row).then_some((row.vhost.clone(), row.queue()?.clone()))
     });
     page.heading("Publishes to");
     page.some(&lost, LISTED, |page, ((vhost, exchange), sum)| {

@@ -131,7 +131,7 @@ impl Listing for Queues {
     }
 
     fn about(app: &App) -> Option<Subject> {
-        let all = Some(listed(app)).filter(|_| app.model.counts_apart)?;
+        let all = app.model.counts_apart.then_some(listed(app))?;
         let rows = table::around::<Self>(app).filter_map(|row| all.get(row));
         Some(Subject::Queues(rows.map(|row| (row.vhost.clone(), row.name.clone())).collect()))
     }

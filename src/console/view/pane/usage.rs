@@ -288,8 +288,7 @@ fn age(scene: &Scene<'_>) -> String {
         .model
         .usage
         .age(scene.at)
-        .map(format::short_age)
-        .unwrap_or_default()
+        .map_or_default(format::short_age)
 }
 
 /// The lines above the table.
@@ -364,10 +363,7 @@ fn draw<const BY_NODE: bool>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         )
     });
     let mut body = titled::<Usage<BY_NODE>>(buf, area, scene, Vec::from_iter(note));
-    for (role, words) in report
-        .map(|report| summary(report, scene))
-        .unwrap_or_default()
-    {
+    for (role, words) in report.map_or_default(|report| summary(report, scene)) {
         for line in text::wrap(&words, usize::from(body.width.saturating_sub(4)))
             .into_iter()
             .take(2)

@@ -252,8 +252,7 @@ impl QueueRow {
     pub fn figures(&self) -> QueueFigures {
         self.figures
             .as_ref()
-            .map(|counts| counts.figures)
-            .unwrap_or_default()
+            .map_or_default(|counts| counts.figures)
     }
 
     /// A hash of its vhost and name, for comparing a hundred thousand queues.

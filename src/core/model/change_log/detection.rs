@@ -24,7 +24,7 @@ const AT_ONCE: usize = 50;
 /// Its uptime may begin this long after it was seen running.
 const BOOT: Duration = Duration::from_secs(60);
 /// A member that started longer ago than this is no news.
-const YOUNG: Duration = Duration::from_secs(900);
+const YOUNG: Duration = Duration::from_mins(15);
 /// The members' statistics come apart this long before a reading shows it, and are whole again after three times as long.
 const SPLIT: Duration = Duration::from_secs(5);
 

@@ -234,7 +234,7 @@ fn catalogued(catalog: &Catalog, queues: &Items) -> Items {
                 Bound::Exchange(name) => (name.as_str(), None),
             };
             let condition = Some(binding.condition()).filter(|it| !it.is_empty());
-            let condition = condition.map(|it| format!(" ({it})")).unwrap_or_default();
+            let condition = condition.map_or_default(|it| format!(" ({it})"));
             let name = Shown::new(&format!("{} → {to}{condition}", binding.source));
             add(
                 Kind::Binding,

@@ -16,7 +16,7 @@ use std::time::Duration;
 /// Refusals and logins count for this long.
 const RECENT: Duration = Duration::from_secs(300);
 /// Once its server is out, a member that is full refuses nobody.
-const DAY: Duration = Duration::from_secs(24 * 3600);
+const DAY: Duration = Duration::from_hours(24);
 /// Entries from further in the future are from before the clock was corrected.
 const SKEW: SignedDuration = SignedDuration::from_secs(60);
 /// How many groups, refusals and logins are kept of each log.
@@ -167,10 +167,7 @@ impl Counter {
             return self.count_login(client, age);
         }
         let mut fault = Fault::parse(entry);
-        let mut client = fault
-            .as_ref()
-            .map(|fault| fault.client.clone())
-            .unwrap_or_default();
+        let mut client = fault.as_ref().map_or_default(|fault| fault.client.clone());
         let login = client
             .connection
             .as_ref()

@@ -187,7 +187,7 @@ pub struct Restarts {
 
 /// Restarts further apart than this do not form a loop. A node that waits for its peers in vain
 /// takes five minutes to give up.
-const ONE_LOOP: Duration = Duration::from_secs(900);
+const ONE_LOOP: Duration = Duration::from_mins(15);
 
 impl Restarts {
     /// Starts from systemd's count.

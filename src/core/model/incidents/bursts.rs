@@ -216,13 +216,12 @@ fn episode(kind: Kind, burst: &[Sighting<'_>]) -> Option<Episode> {
     let whose = users
         .first()
         .filter(|_| users.len() == 1)
-        .map(|user| {
+        .map_or_default(|user| {
             first.fault.client.application.as_ref().map_or_else(
                 || format!(" of user {user}"),
                 |name| format!(" of user {user} (such as {name})"),
             )
-        })
-        .unwrap_or_default();
+        });
     let evidence = evidence(burst);
     let place = and(evidence.iter().map(|record| &record.host));
     let title = describe(kind, first, number, &whose, &place);

@@ -98,7 +98,7 @@ fn outline(evidence: &Evidence) -> String {
                 incident.kind,
                 incident.host.unwrap_or("-".into()),
                 second(incident.start),
-                incident.end.map(second).unwrap_or_default()
+                incident.end.map_or_default(second)
             )
         })
         .collect::<Vec<_>>()

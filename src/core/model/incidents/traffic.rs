@@ -138,9 +138,7 @@ pub(super) fn episodes(context: &Context<'_>) -> Vec<Episode> {
         .flat_map(|(vhost, all)| all.iter().map(move |dated| (vhost.as_ref(), dated)))
     {
         let names = Vec::from_iter(vhost.map(|vhost| vhost.0.clone()));
-        let place = vhost
-            .map(|vhost| format!(" in the vhost {vhost}"))
-            .unwrap_or_default();
+        let place = vhost.map_or_default(|vhost| format!(" in the vhost {vhost}"));
         for (activity, verb, counter) in [
             (Activity::Publishing, "publishing", &dated.samples.published),
             (Activity::Consuming, "consuming", &dated.samples.delivered),

@@ -64,8 +64,7 @@ pub(super) fn episodes(context: &Context<'_>) -> Vec<Episode> {
         let names = Vec::from_iter(vhost.as_ref().map(|vhost| vhost.0.clone()));
         let place = vhost
             .as_ref()
-            .map(|vhost| format!(" in the vhost {vhost}"))
-            .unwrap_or_default();
+            .map_or_default(|vhost| format!(" in the vhost {vhost}"));
         for (start, end, lost) in all.iter().flat_map(losses) {
             // Each resolution of the samples shows the same loss, with other edges.
             let is_known = found.iter().any(|known| {

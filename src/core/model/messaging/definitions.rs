@@ -288,7 +288,7 @@ impl Object {
         let rule = if self.is_operator_policy() {
             self.fields.get("value")?
         } else {
-            Some(&self.fields).filter(|_| self.id.part == Part::Policies)?
+            (self.id.part == Part::Policies).then_some(&self.fields)?
         };
         Some(PolicyRule {
             vhost: VhostName::new(self.text("vhost")),

@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// How far back a chart reaches.
-pub const SPAN: Duration = Duration::from_secs(15 * 60);
+pub const SPAN: Duration = Duration::from_mins(15);
 
 /// How long samples are kept: enough for a full chart of half an hour ago.
-const KEPT: Duration = Duration::from_secs(45 * 60);
+const KEPT: Duration = Duration::from_mins(45);
 
 /// The metrics at one moment.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -67,7 +67,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
 };
 
 /// A limit that is further away is not worth a line.
-const FAR: Duration = Duration::from_secs(7 * 86_400);
+const FAR: Duration = Duration::from_hours(168);
 
 fn check(model: &Model, now: Moment) -> Vec<Draft> {
     let mut by_rule: BTreeMap<Rule, Vec<Draft>> = BTreeMap::new();

@@ -210,8 +210,7 @@ fn of_exchange(
     let rises = flow
         .unrouted
         .get(&exchange.vhost)
-        .map(|own| own.messages.rises())
-        .unwrap_or_default();
+        .map_or_default(|own| own.messages.rises());
     let steps = rises
         .chunks(3)
         .take_while(|some| some.iter().any(|rise| *rise > 0))

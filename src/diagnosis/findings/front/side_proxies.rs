@@ -233,7 +233,7 @@ fn line(SideServer { known, .. }: &SideServer<'_>) -> String {
     let why = server
         .kept_out_by()
         .or_else(|| check.map(ToString::to_string));
-    let why = why.map(|why| format!(", {why}")).unwrap_or_default();
+    let why = why.map_or_default(|why| format!(", {why}"));
     format!(
         "{}: {} is {}{why}",
         known.on,

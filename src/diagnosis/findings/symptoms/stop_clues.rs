@@ -106,8 +106,7 @@ fn quote(error: &ClientError) -> String {
     let about = error
         .user
         .as_ref()
-        .map(|_| format!(" for {}", error.who()))
-        .unwrap_or_default();
+        .map_or_default(|_| format!(" for {}", error.who()));
     format!(
         "logged at about that time{about}: {}",
         cut(error.latest.words.as_str(), 200)

@@ -189,8 +189,7 @@ impl<'a> Loss<'a> {
                 .queue
                 .settings()
                 .dead_letter
-                .map(|target| target.exchange)
-                .unwrap_or_default(),
+                .map_or_default(|target| target.exchange),
         );
         match &self.fate {
             Fate::Dropped => "it has no dead-letter exchange, so they are gone".to_owned(),

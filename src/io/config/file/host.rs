@@ -163,7 +163,7 @@ impl RawHost {
             .port
             .map(|port| check_port(&name, self.node.as_ref(), port));
         let port = port.transpose()?;
-        let services = self.services.map(Spanned::into_inner).unwrap_or_default();
+        let services = self.services.map_or_default(Spanned::into_inner);
         let mut entry = HostEntry {
             machine: name.clone(),
             addresses: address.parse::<IpAddr>().ok().into_iter().collect(),

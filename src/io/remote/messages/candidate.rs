@@ -37,7 +37,7 @@ pub(super) fn candidate<'a>(
         properties: properties
             .filter_map(|(name, value)| Some((name, value?)))
             .collect(),
-        headers: own.headers().as_ref().map(fields).unwrap_or_default(),
+        headers: own.headers().as_ref().map_or_default(fields),
         body: &delivery.data,
     }
 }

@@ -31,7 +31,7 @@ pub(super) const ANSWER: Duration = Duration::from_secs(45);
 /// keeps 200 lines and may take an hour.
 const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// How long messages that stay are held: `consumer_timeout` is 30 minutes.
-const HELD_FOR: Duration = Duration::from_secs(20 * 60);
+const HELD_FOR: Duration = Duration::from_mins(20);
 /// How many bytes a window holds, if its messages are no larger than those before.
 pub(super) const WINDOW_BYTES: usize = 8 << 20;
 /// The first message goes alone, to see whether publishing works at all. Each window is this many times

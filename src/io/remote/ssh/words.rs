@@ -107,8 +107,7 @@ fn host_key(log: &str) -> String {
         let place = log
             .lines()
             .find_map(|line| line.trim().strip_prefix("Offending "))
-            .map(|rest| format!(" ({})", rest.trim()))
-            .unwrap_or_default();
+            .map_or_default(|rest| format!(" ({})", rest.trim()));
         format!(
             "the host key has changed{place}; nothing is sent to it until its new key is \
              verified and put into known_hosts"

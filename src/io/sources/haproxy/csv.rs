@@ -143,9 +143,7 @@ pub(super) fn parse(
         {
             understood += 1;
         } else {
-            report
-                .unread
-                .push(line.as_ref().map(unread).unwrap_or_default());
+            report.unread.push(line.as_ref().map_or_default(unread));
         }
     }
     // With no proxies the socket returns only the header; a page always lists at least its own

@@ -4,8 +4,8 @@
 use crate::model::certificate::{Names, Validity};
 use crate::model::source::listeners::PortFault;
 use crate::model::text::Shown;
+use crate::remote::tls::crypto_provider;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{
@@ -61,7 +61,7 @@ impl ServerCertVerifier for Collector {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        default_provider()
+        crypto_provider()
             .signature_verification_algorithms
             .supported_schemes()
     }
@@ -69,7 +69,7 @@ impl ServerCertVerifier for Collector {
 
 async fn fetch(mut stream: TcpStream, name: ServerName<'static>) -> io::Result<Chain> {
     let collector = Arc::new(Collector::default());
-    let builder = ClientConfig::builder_with_provider(default_provider().into())
+    let builder = ClientConfig::builder_with_provider(crypto_provider().into())
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?;
     let config = builder
@@ -134,7 +134,7 @@ fn is_trusted(chain: &Chain, name: &ServerName<'_>, authorities: &[PathBuf]) -> 
         .filter_map(|file| CertificateDer::pem_file_iter(file).ok());
     let verifier = Verifier::new_with_extra_roots(
         files.flatten().map_while(Result::ok),
-        default_provider().into(),
+        crypto_provider().into(),
     );
     verifier
         .ok()

@@ -338,8 +338,7 @@ fn subscription(row: &Value) -> Option<(QueueId, Subscription)> {
     let consumer = Subscription {
         client: row
             .get("channel_details")
-            .map(|it| client(it, "/connection_name"))
-            .unwrap_or_default(),
+            .map_or_default(|it| client(it, "/connection_name")),
         acknowledges: row.get("ack_required") != Some(&Value::Bool(false)),
     };
     Some((queue, consumer))

@@ -154,9 +154,7 @@ fn exchange(row: &Value) -> Option<ExchangeFlow> {
             &series(row, "/message_stats/publish_in"),
             &series(row, "/message_stats/publish_out"),
         ),
-        kind: text_at(row, "/type")
-            .map(|kind| kind.to_string())
-            .unwrap_or_default(),
+        kind: text_at(row, "/type").map_or_default(|kind| kind.to_string()),
         keys: None,
         publishers: Vec::new(),
     })
@@ -419,9 +417,7 @@ impl Flow {
                 .keys()
                 .next()
                 .filter(|_| report.unrouted.len() == 1 && self.thresholds.exchanges.is_empty());
-            let scope = only
-                .map(|vhost| format!("/{}", encoded(vhost.0.raw())))
-                .unwrap_or_default();
+            let scope = only.map_or_default(|vhost| format!("/{}", encoded(vhost.0.raw())));
             report.exchanges = member
                 .rows(&format!("exchanges{scope}?{EXCHANGES}"), exchange)
                 .await?;

@@ -276,7 +276,7 @@ mod tests {
         let read = |text: &str| list(text.as_bytes(), |row: Raw<'_>| Some(row?.get().to_owned()));
         let page = read(&text).unwrap();
         assert_eq!((page.total, page.skipped_rows), (Some(10_001), 1));
-        assert!(page.rows == rows);
+        assert_eq!(page.rows, rows);
         assert!(read(text.trim_end_matches(']')).unwrap_err().is_eof());
     }
 }

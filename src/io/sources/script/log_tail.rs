@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// After this time or this many new bytes, the host selects the entries of the last hour again.
-const KEPT_FOR: Duration = Duration::from_secs(1800);
+const KEPT_FOR: Duration = Duration::from_mins(30);
 const MOST_GAINED: usize = 256 << 10;
 
 #[derive(Debug, Default)]

@@ -67,7 +67,7 @@ impl Listing {
         let mut row = ready.row(queue);
         let rule = world.policy_of(queue);
         row.insert("policy".to_owned(), json!(rule.map(|rule| rule.name.raw())));
-        let effective = rule.map(|rule| rule.definition.keys()).unwrap_or_default();
+        let effective = rule.map_or_default(|rule| rule.definition.keys());
         if self.figures == Figures::All || world.release().always_shows_definitions() {
             row.insert("effective_policy_definition".to_owned(), json!(effective));
         }

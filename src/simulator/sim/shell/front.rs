@@ -32,7 +32,7 @@ pub(super) fn config_files(world: &World, at: usize) -> String {
     let files = files.into_iter().map(|(kind, path, file)| {
         let lines = file.map_or(&[][..], |file| &file.lines).iter();
         let lines: Vec<String> = lines.map(|line| format!("|{line}\n")).collect();
-        let digest = file.map(ConfigFile::digest).unwrap_or_default();
+        let digest = file.map_or_default(ConfigFile::digest);
         let lines = lines.concat();
         format!("of {kind}\nfile {path}\nat {path}\ndigest {digest}\n{lines}")
     });

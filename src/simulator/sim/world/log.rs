@@ -249,10 +249,7 @@ impl World {
             (old.memory, new.memory, "memory"),
             (old.disk, new.disk, "disk"),
         ] {
-            let node = self
-                .host(at)
-                .map(|host| host.node.as_str())
-                .unwrap_or_default();
+            let node = self.host(at).map_or_default(|host| host.node.as_str());
             match (was, is) {
                 (false, true) => {
                     let text = format!(

@@ -14,7 +14,7 @@ use std::time::Duration;
 /// What is removed within this time of its creation was short-lived.
 const BRIEF: Duration = Duration::from_secs(120);
 /// The short-lived things of this long share an entry.
-const FOLDED: Duration = Duration::from_secs(900);
+const FOLDED: Duration = Duration::from_mins(15);
 /// An entry with this many names takes no more.
 const FULL: usize = 5000;
 

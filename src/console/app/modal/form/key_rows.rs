@@ -106,11 +106,7 @@ impl KeyRows {
             apply_to: ApplyTo::All,
             rows: Vec::new(),
         };
-        keys.replace(
-            Definition::parse(json)
-                .map(|definition| definition.keys())
-                .unwrap_or_default(),
-        );
+        keys.replace(Definition::parse(json).map_or_default(|definition| definition.keys()));
         keys
     }
 

@@ -229,8 +229,7 @@ fn help(form: &Form, keys: &KeyRows, row: Option<&KeyRow>) -> String {
         None => form
             .fields
             .get(form.at().0)
-            .map(|field| field.arg.about())
-            .unwrap_or_default(),
+            .map_or_default(|field| field.arg.about()),
     }
 }
 

@@ -68,7 +68,7 @@ pub(super) fn notes(app: &App) -> Vec<(Role, String)> {
         let words = format!("{ready} were last counted; the rest left earlier, or had expired");
         (Role::Warn, words)
     }));
-    let typed = Some(app.state_of(MESSAGES).choice.filter.as_str()).filter(|_| is_filtered);
+    let typed = is_filtered.then_some(app.state_of(MESSAGES).choice.filter.as_str());
     notes.extend(
         typed
             .or(look.search.as_deref())

@@ -38,8 +38,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
         .model
         .connections
         .age(scene.at)
-        .map(format::short_age)
-        .unwrap_or_default();
+        .map_or_default(format::short_age);
     let headings = HEADINGS.map(|heading| vec![scene.span(Role::Dim, heading)]);
     line(
         buf,

@@ -109,8 +109,7 @@ fn churn(scene: &Scene<'_>) -> String {
     ];
     let moving = all.into_iter().filter_map(|(name, it)| {
         let rate = |sign: char, rate: Option<f64>| {
-            rate.map(|it| format!(" {sign}{}", format::rate(it)))
-                .unwrap_or_default()
+            rate.map_or_default(|it| format!(" {sign}{}", format::rate(it)))
         };
         (it.begun > Some(0.0) || it.ended > Some(0.0))
             .then(|| format!("  {name}{}{}", rate('+', it.begun), rate('-', it.ended)))

@@ -131,7 +131,7 @@ pub(in crate::view::pane) fn server(model: &Model, known: KnownServer<'_>) -> Br
         server,
     } = known;
     let node = model.member_behind(on, server);
-    let node = node.map(|(node, _)| node.as_str()).unwrap_or_default();
+    let node = node.map_or_default(|(node, _)| node.as_str());
     let text = format!("{} {} {} {node}", backend.name, server.name, server.state());
     let health = Health::of(server.takes_clients());
     branch(known.subject(Some(on)), 0, text, health)

@@ -78,11 +78,7 @@ pub(in crate::view::pane) fn of_member(page: &mut Page<'_>, node: &NodeName, mos
     for row in report.on(node).take(most) {
         let share = page.scene.span_raw(
             Role::Text,
-            format!(
-                "  {:>4} {}  ",
-                row.share.map(percent).unwrap_or_default(),
-                row.name
-            ),
+            format!("  {:>4} {}  ", row.share.map_or_default(percent), row.name),
         );
         page.line(vec![
             share,

@@ -106,9 +106,9 @@ impl Topology {
         let expiries = lasting
             .iter()
             .filter_map(|it| Some((it.settings.expires?, it.name())));
-        let ttls = ttls_of(true)
-            .map(|(time, names)| format!(", as can those in {names} (shortest TTL: {time})"))
-            .unwrap_or_default();
+        let ttls = ttls_of(true).map_or_default(|(time, names)| {
+            format!(", as can those in {names} (shortest TTL: {time})")
+        });
         let mut lines = vec![format!(
             "nobody consumes meanwhile, so messages with a TTL of their own can expire{ttls}"
         )];

@@ -85,7 +85,7 @@ impl PolicyChange<'_> {
     pub fn operator_outcome(self, topology: &Topology, policies: &Policies) -> PolicyOutcome {
         self.compare(topology, |was, rule| {
             let mut is = was.clone();
-            is.imposed = rule.map(|it| it.definition.keys()).unwrap_or_default();
+            is.imposed = rule.map_or_default(|it| it.definition.keys());
             let candidates = policies.candidates(&was.row).into_iter();
             candidates.map(|it| is.under(it, topology.series)).collect()
         })

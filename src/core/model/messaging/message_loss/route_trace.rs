@@ -396,8 +396,7 @@ impl Model {
             let after = queue
                 .settings
                 .ttl
-                .map(|it| format!(" (after {})", span(it)))
-                .unwrap_or_default();
+                .map_or_default(|it| format!(" (after {})", span(it)));
             let fate = topology.dead_letters(routes, queue, (&keys, &envelope.headers), &[]);
             let applications = self.consumers_of(vhost, &name).unwrap_or_default();
             Some(Arrival {

@@ -408,11 +408,7 @@ impl Layers {
         // Without the policies, what the broker last reported for both layers is all that is known.
         let layer = |all: Option<&Policies>, reported: Option<&Shown>| {
             let keys = all.and_then(|all| in_force(all, &row, reported));
-            keys.unwrap_or_else(|| {
-                reported
-                    .map(|_| report.effective.clone())
-                    .unwrap_or_default()
-            })
+            keys.unwrap_or_else(|| reported.map_or_default(|_| report.effective.clone()))
         };
         let policy = layer(self.policies.as_ref(), row.policy.as_ref());
         let imposed = layer(self.operators.as_ref(), row.operator_policy.as_ref());
@@ -448,5 +444,5 @@ fn in_force(policies: &Policies, row: &QueueRow, reported: Option<&Shown>) -> Op
 }
 
 fn keys_of(policy: Option<&PolicyRule>) -> Keys {
-    policy.map(|it| it.definition.keys()).unwrap_or_default()
+    policy.map_or_default(|it| it.definition.keys())
 }

@@ -16,9 +16,9 @@ use std::time::Duration;
 pub const FEW: u64 = 2000;
 
 /// Longer lists are polled at most this often, unless there is a reason to poll sooner.
-pub const RARELY: Duration = Duration::from_secs(4 * 60);
+pub const RARELY: Duration = Duration::from_mins(4);
 /// How long such a list counts as current: longer than the pause after the slowest one.
-pub const LASTS: Duration = Duration::from_secs(10 * 60);
+pub const LASTS: Duration = Duration::from_mins(10);
 
 /// The message counts of all queues, collected on request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

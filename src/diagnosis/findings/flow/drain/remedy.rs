@@ -303,7 +303,7 @@ fn timed_out(queue: &QueueFlow, who: &str, repeats: Repeats) -> Option<Cause> {
     let timeout = queue
         .settings()
         .consumer_timeout
-        .unwrap_or(Duration::from_secs(1800));
+        .unwrap_or(Duration::from_mins(30));
     let fits = repeats.gap + 10 >= timeout.as_secs() && repeats.gap >= LONG_JOB;
     let words = format!(
         "{who} holds a message for longer than the consumer timeout of {}, so the broker takes it back",

@@ -56,9 +56,7 @@ pub(in crate::remote::messages) fn typed(arguments: &Keys, types: &FieldTable) -
 
 /// The arguments of a queue as the management API shows them.
 pub(super) fn plain(arguments: Option<&Encoded>) -> Keys {
-    table(arguments)
-        .map(|it| plain_table(&it).into_iter().into_map())
-        .unwrap_or_default()
+    table(arguments).map_or_default(|it| plain_table(&it).into_iter().into_map())
 }
 
 fn from_json(value: &Value) -> AMQPValue {

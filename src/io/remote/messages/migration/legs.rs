@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-const LONGEST_LEG: Duration = Duration::from_secs(12 * 3600);
+const LONGEST_LEG: Duration = Duration::from_hours(12);
 /// A move of fewer messages is over before anybody could read its progress.
 const REPORTED: u64 = 500;
 

@@ -101,7 +101,7 @@ impl<'a> Outlet<'a> {
                 !upstream.admits(&Envelope {
                     exchange: exchange.to_owned(),
                     key: delivery.routing_key.as_str().to_owned(),
-                    headers: headers.map(plain_table).unwrap_or_default(),
+                    headers: headers.map_or_default(plain_table),
                 })
             }
             (None, Feed::Copies(copies)) => {
@@ -138,7 +138,7 @@ impl<'a> Outlet<'a> {
         if waiting.is_empty() {
             return Ok(());
         }
-        let queue = Some(&batch.source).filter(|_| matches!(call.source, Bound::Queue(_)));
+        let queue = matches!(call.source, Bound::Queue(_)).then_some(&batch.source);
         let records = waiting
             .iter()
             .map(|it| Record::of((&call.vhost, queue, &call.file), it, self.stand_ins));

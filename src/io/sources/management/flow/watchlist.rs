@@ -11,7 +11,7 @@ use tokio::time::Instant;
 /// As far back as the samples reach.
 const WATCHED_FOR: Duration = Duration::from_secs(600);
 /// All queues are sampled this often, in case the lists have hidden something.
-const AUDIT: Duration = Duration::from_secs(900);
+const AUDIT: Duration = Duration::from_mins(15);
 /// An older list tells too little.
 const LIST_AGE: Duration = Duration::from_secs(90);
 /// Deliveries a second below which no detector judges an empty queue.

@@ -27,7 +27,7 @@ const MOST_STRETCH: u32 = 8;
 /// How long a slow local answer counts.
 const LATENCY_MEMORY: Duration = Duration::from_secs(60);
 /// How long the cost of a list counts; the longest lists are read only every few minutes.
-const COST_MEMORY: Duration = Duration::from_secs(1800);
+const COST_MEMORY: Duration = Duration::from_mins(30);
 /// The list of one virtual host is heavy once it has taken this long.
 const HEAVY: Duration = Duration::from_secs(1);
 /// After a list that took this long, the other members are asked first.

@@ -293,15 +293,11 @@ pub(super) async fn add(
     report: &mut UsageReport,
 ) -> Result<Vec<Churn>, SourceFailure> {
     // The rate of the last five seconds would be zero between two reports.
-    let range = api
-        .long_interval(host)
-        .await
-        .map(|seconds| {
-            ["data_rates", "msg_rates", "node_stats"]
-                .map(|kind| format!("&{kind}_age={seconds}&{kind}_incr={seconds}"))
-                .concat()
-        })
-        .unwrap_or_default();
+    let range = api.long_interval(host).await.map_or_default(|seconds| {
+        ["data_rates", "msg_rates", "node_stats"]
+            .map(|kind| format!("&{kind}_age={seconds}&{kind}_incr={seconds}"))
+            .concat()
+    });
     let rates = RATES
         .map(|(counter, _)| format!(",message_stats.{counter}_details.rate"))
         .concat();

@@ -77,7 +77,7 @@ pub(in crate::runbook) static IMPORT: Entry = RunbookSpec {
     ..API_ONLY
 });
 
-const DEADLINE: Duration = Duration::from_secs(24 * 3600);
+const DEADLINE: Duration = Duration::from_hours(24);
 /// For smaller bodies, asking the members for their size limit is not worth its second. The run tries it anyway.
 const SMALL: u64 = 16 << 10;
 const CHANGES: [&str; 2] = [

@@ -15,7 +15,7 @@ const BOOKKEEPING: u64 = 1000;
 /// The memory that is assumed to be free if no member says.
 const ASSUMED_FREE: u64 = 512_000_000;
 /// The default of `consumer_timeout`.
-const USUAL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+const USUAL_TIMEOUT: Duration = Duration::from_mins(30);
 
 /// A classic queue may keep the body in memory too.
 fn cost(queue: &Queue) -> u64 {

@@ -347,8 +347,7 @@ fn deliverable(site: &mut Site<'_>, envelope: &Envelope) -> Result<Trace, Refuse
         let misses: Vec<Shown> = trace.misses().collect();
         let nearest = misses
             .first()
-            .map(|it| format!("; the nearest binding is {it}"))
-            .unwrap_or_default();
+            .map_or_default(|it| format!("; the nearest binding is {it}"));
         return site.checks.refuse(
             format!("the message would reach no queue{nearest}"),
             format!(

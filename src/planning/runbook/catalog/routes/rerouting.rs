@@ -214,8 +214,7 @@ fn describe(diversion: &Diversion, found: &Consequences, topology: &Topology) ->
         Sender::Queue(queue) => {
             let inflow = diversion
                 .rate
-                .map(|live| format!("; it gets {}", rate(live)))
-                .unwrap_or_default();
+                .map_or_default(|live| format!("; it gets {}", rate(live)));
             let effect = Effect::possible_loss(if diversion.was.queues.is_empty() {
                 format!(
                     "dead letters of {queue} reach no queue through {exchange}, and are dropped{inflow}"
@@ -271,8 +270,7 @@ fn of_publishers(
     let exchange = exchange_label(&address.exchange);
     let live = diversion
         .rate
-        .map(|live| format!("; {exchange} gets {} now", rate(live)))
-        .unwrap_or_default();
+        .map_or_default(|live| format!("; {exchange} gets {} now", rate(live)));
     let refusing: Vec<&QueueName> = is.refusing.difference(&was.refusing).collect();
     let left: Vec<&QueueName> = was.beyond(is).collect();
     let stakes = |queues: &[&QueueName]| {

@@ -49,7 +49,7 @@ pub(in crate::runbook) static TAP: Entry = RunbookSpec {
 }
 .requires(Requirements {
     asks: amqp_access::ASKS,
-    looks_into: |action| action.read().map(TapArgs::subjects).unwrap_or_default(),
+    looks_into: |action| action.read().map_or_default(TapArgs::subjects),
     follow_ups: |asked| Vec::from_iter(asked.action.read::<TapArgs>().ok().and_then(|args| args.output).map(Fact::NewFile)),
     uses_amqp: true,
     permissions: &[Permission::Configure, Permission::Write, Permission::Read],

@@ -40,7 +40,7 @@ pub(in crate::runbook) static ENABLE: Entry = RunbookSpec {
     ..API_ONLY
 });
 
-const DEADLINE: Duration = Duration::from_secs(900);
+const DEADLINE: Duration = Duration::from_mins(15);
 
 pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Draft, Refused> {
     let Target {

@@ -124,7 +124,7 @@ fn of_messages(target: Target<'_>, topology: &Topology, chosen: &[Candidate<'_>]
             Effect::background(format!(
                 "a waiting message whose exchange does not lead to its queue alone{} shows the exchange \
                  rmqtop.via.….EXCHANGE, also in its STOMP destination; queue-replay still uses the original one",
-                likely.map(|it| format!(", as in {it},")).unwrap_or_default()
+                likely.map_or_default(|it| format!(", as in {it},"))
             ))
         }),
         moved(&|it| !has(target, Feature::Mirroring) && inflow.gets_dead_letters(it.queue.name()))

@@ -44,7 +44,7 @@ pub(in crate::runbook) static REDECLARE: Entry = RunbookSpec {
 .requires(Requirements {
     looks_into: |action| {
         let subjects = |args: RedeclareArgs| vec![Subject::queue(&args.vhost, &args.queue), Subject::Vhost(args.vhost)];
-        action.read().map(subjects).unwrap_or_default()
+        action.read().map_or_default(subjects)
     },
     follow_ups: |asked| vec![Fact::Declarations(asked.action.vhost().cloned())],
     ..NEEDS

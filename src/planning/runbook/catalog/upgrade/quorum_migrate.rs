@@ -113,7 +113,7 @@ pub(super) const PAUSE_CLIENTS: Arg = Arg {
     ..OPTION
 };
 
-const DEADLINE: Duration = Duration::from_secs(24 * 3600);
+const DEADLINE: Duration = Duration::from_hours(24);
 
 /// The journal of a run to undo, the virtual host, and the journals of its unfinished migrations.
 fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {

@@ -93,7 +93,7 @@ pub(in crate::runbook) static UPGRADE: Entry = RunbookSpec {
 });
 
 const COMMAND_DEADLINE: Duration = Duration::from_secs(3600);
-const BOOT_DEADLINE: Duration = Duration::from_secs(900);
+const BOOT_DEADLINE: Duration = Duration::from_mins(15);
 const VERIFY_DEADLINE: Duration = Duration::from_secs(20);
 
 fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<(), Refused> {

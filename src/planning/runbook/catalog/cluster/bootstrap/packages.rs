@@ -10,7 +10,7 @@ use crate::runbook::judge::packages;
 use crate::runbook::prelude::*;
 
 /// A mirror may be slow, and another installation may hold the package manager's lock.
-const INSTALL: Duration = Duration::from_secs(900);
+const INSTALL: Duration = Duration::from_mins(15);
 
 /// The packages that a host lacks, with the versions to be installed.
 pub(super) struct Lack<'a> {

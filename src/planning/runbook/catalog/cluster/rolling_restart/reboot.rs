@@ -11,7 +11,7 @@ use crate::runbook::unmanaged::has;
 
 /// The time limit from the command until the host reports a new boot: a server may test its memory
 /// and disks for minutes.
-const BOOTED: Duration = Duration::from_secs(900);
+const BOOTED: Duration = Duration::from_mins(15);
 /// The time limit from the boot until everything runs: a node waits up to 300 s for its peers.
 const BACK: Duration = Duration::from_secs(360);
 

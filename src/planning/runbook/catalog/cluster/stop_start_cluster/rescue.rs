@@ -15,9 +15,9 @@ use crate::runbook::prelude::*;
 use crate::runbook::rotation;
 use crate::runbook::written::sentence;
 
-const COPY_DEADLINE: Duration = Duration::from_secs(1800);
+const COPY_DEADLINE: Duration = Duration::from_mins(30);
 /// Includes the copying of forced queues to their new replicas.
-const REPLICAS_DEADLINE: Duration = Duration::from_secs(900);
+const REPLICAS_DEADLINE: Duration = Duration::from_mins(15);
 
 /// What can and may be done for the queues.
 #[derive(Debug)]
