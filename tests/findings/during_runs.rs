@@ -1,5 +1,6 @@
 //! What a run in progress explains, and what it does not.
 
+use super::cluster::{Cluster, Life};
 use super::*;
 use rmqtop::model::name::HaproxyName;
 
@@ -98,6 +99,22 @@ fn a_page_from_before_the_drain_does_not_say_that_the_server_gets_clients() {
         .servers
         .insert(HaproxyName::parse("mq-node3").unwrap());
     assert!(!gets_clients(&cluster));
+}
+
+#[test]
+fn a_failure_from_before_the_server_came_up_does_not_say_that_its_node_is_down() {
+    let gets_clients = |cluster: &Scene| found(cluster).iter().any(|finding| finding.id == "D3");
+    let mut cluster = healthy();
+    let starting = Cluster::healthy().with_life(2, Life::Starting).services(2);
+    cluster.app_stopped(2).sees(2, Payload::Services(starting));
+    cluster.passes(Duration::from_secs(3));
+    let mut page = balancer(&[]);
+    page.backends[0].servers[2].last_change_s = Some(1);
+    cluster.sees(0, Payload::Haproxy(page.clone()));
+    cluster.sees(1, Payload::Haproxy(page));
+    assert!(!gets_clients(&cluster));
+    cluster.fails(2, SourceKind::Management, FailureKind::Refused);
+    assert!(gets_clients(&cluster));
 }
 
 /// A drain closes the listeners, but not the connection over which a console already asks the API.

@@ -82,8 +82,9 @@ case_lint_reads_conditions_scripts_and_both_peers() {
 
 # The start is held back, so that the run stays in the middle of its work.
 case_a_run_raises_no_alert() {
-    printf '[Service]\nExecStartPre=+/bin/sh -c "until rm /run/e2e-go; do sleep 0.2; done"\n' |
-        inside rabbit-node3 sh -c "mkdir -p $UNIT_CHANGES && cat > $UNIT_CHANGES/e2e.conf && systemctl daemon-reload"
+    inside rabbit-node3 sh -c "rm -f /run/e2e-go && mkdir -p $UNIT_CHANGES &&
+        printf '[Service]\nExecStartPre=+/bin/sh -c \"until rm /run/e2e-go; do sleep 0.2; done\"\n' > $UNIT_CHANGES/e2e.conf &&
+        systemctl daemon-reload"
     config_file > /dev/null
     start watch rmqtop_raw watch --on-critical "echo \$RMQTOP_TITLE >> $CASE_DIR/paged"
     start run rmqtop_raw run restart-node "$NODE3" --execute --confirm "$NODE3"
@@ -102,6 +103,8 @@ case_a_run_raises_no_alert() {
     allow_starts rabbit-node3
     expect "watch saw it" any_line '.event == "finding_opened" and .finding.expected' < "$CASE_DIR/watch.out"
     expect_not "somebody was paged" test -e "$CASE_DIR/paged"
+    expect_not "the member got clients while it was starting" \
+        any_line '.event == "finding_opened" and .finding.id == "D3" and (.finding.expected | not)' < "$CASE_DIR/watch.out"
     ctl node3 stop_app
     eventually 20 "the same without a run pages" test -e "$CASE_DIR/paged"
     ctl node3 start_app

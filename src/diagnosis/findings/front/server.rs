@@ -251,7 +251,7 @@ fn still_up(model: &Model, seen: &Seen<'_>) -> Option<Draft> {
     // A run proves a drain before it stops the member; our page may be older than that.
     let is_drained =
         model.expected.nodes.contains(&node.name) && model.expected.has_server(&seen.subject);
-    if up.is_empty() || is_drained {
+    if up.is_empty() || is_drained || !cause::was_asked_since(model, node, &up) {
         return None;
     }
     let title = format!(

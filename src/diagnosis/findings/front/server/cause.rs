@@ -309,16 +309,28 @@ pub(super) fn has_answered_since(
     else {
         return true;
     };
-    down.iter().any(|sight| {
-        let read_at = model.balancers.get(sight.on).and_then(Reading::seen_at);
-        let lasted = sight
-            .server
-            .last_change_s
-            .map(|seconds| Duration::from_secs(seconds + 1));
-        read_at
-            .zip(lasted)
-            .is_none_or(|(read_at, lasted)| answered >= read_at.earlier(lasted))
-    })
+    // HAProxy counts whole seconds, so the change may be a second older.
+    let answered = answered.later(Duration::from_secs(1));
+    down.iter().any(|sight| changed_by(model, sight, answered))
+}
+
+/// Whether the node was asked since its server came up. An older failure does not show that it is still not running.
+pub(super) fn was_asked_since(model: &Model, node: &NodeView<'_>, up: &[Sight<'_>]) -> bool {
+    node.host
+        .and_then(|host| model.source(SourceKind::Management, &host.name))
+        .is_none_or(|status| {
+            up.iter()
+                .any(|sight| changed_by(model, sight, status.attempted_at))
+        })
+}
+
+/// Whether the server already had its state at `moment`, or nothing says otherwise.
+fn changed_by(model: &Model, sight: &Sight<'_>, moment: Moment) -> bool {
+    let read_at = model.balancers.get(sight.on).and_then(Reading::seen_at);
+    let lasted = sight.server.last_change_s.map(Duration::from_secs);
+    read_at
+        .zip(lasted)
+        .is_none_or(|(read_at, lasted)| moment >= read_at.earlier(lasted))
 }
 
 /// For how long a member that runs has been back, or out of maintenance. Its last logged change may not show that yet.
