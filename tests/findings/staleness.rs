@@ -99,3 +99,21 @@ fn a_queue_is_cleared_only_if_it_got_better(
         "{lines:?}"
     );
 }
+
+#[test]
+fn a_missing_replica_is_not_cleared_when_the_list_shows_a_stop_first() {
+    let (mut scene, mut differences) = (healthy(), Differences::default());
+    scene.sees(0, queues(&[0, 1]));
+    differences.look(&scene.model, &found(&scene), scene.now);
+    let stopped = Cluster::healthy()
+        .with_queue("orders", QueueType::Quorum, &[0, 1])
+        .with_life(1, Life::Down);
+    scene.passes(Duration::from_secs(1));
+    scene.sees(0, Payload::Queues(stopped.queue_page()));
+    let changes = differences.look(&scene.model, &found(&scene), scene.now);
+    let lines: Vec<String> = changes.iter().map(Change::words).collect();
+    assert!(
+        lines.contains(&format!("no longer known: {TITLE}")),
+        "{lines:?}"
+    );
+}

@@ -66,11 +66,14 @@ fn can_take_replicas(view: &NodeView<'_>, model: &Model, now: Moment) -> bool {
     serves && view.member == Some(true) && !model.is_blank_member(&view.name, now)
 }
 
-/// Whether the rule says nothing, because a member that could take a replica is away.
+/// Whether the rule says nothing, because a member that has or could take a replica is away.
 pub(super) fn is_suspended(rule: Rule, model: &Model, now: Moment) -> bool {
     let is_away =
         |view: &NodeView<'_>| view.member != Some(false) && !can_take_replicas(view, model, now);
-    matches!(rule, Rule::Q9 | Rule::Q10 | Rule::Q16) && model.nodes(now).iter().any(is_away)
+    // The list of queues can show that before the members do.
+    let is_short = |row: &QueueRow| row.members.len() <= 2 && row.online.len() < row.members.len();
+    matches!(rule, Rule::Q9 | Rule::Q10 | Rule::Q16)
+        && (model.nodes(now).iter().any(is_away) || model.queue_rows(now).0.iter().any(is_short))
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Draft> {
