@@ -117,7 +117,7 @@ canary_sends_messages() { # [user]
 
 canary_may() { # configure write read
     jq -n '{configure: $ARGS.positional[0], write: $ARGS.positional[1], read: $ARGS.positional[2]}' --args "$@" |
-        api rabbit-node1 permissions/%2F/canary -X PUT -H 'content-type: application/json' -d @-
+        api rabbit-node1 permissions/%2F/canary -X PUT -d @-
 }
 
 no_queue_is_left() { [[ $(api rabbit-node1 'queues?disable_stats=true') == '[]' ]]; }
@@ -127,7 +127,7 @@ case_the_canary_sends_a_message() {
     # The refused logins of an earlier case would be a fault here.
     empty_logs
     jq -n --rawfile word "$LAB_STATE/password" '{password: ($word | rtrimstr("\n")), tags: ""}' |
-        api rabbit-node1 users/canary -X PUT -H 'content-type: application/json' -d @-
+        api rabbit-node1 users/canary -X PUT -d @-
     canary_may '' '' ''
     canary_sends_messages canary
     rmqtop status --read-only --format json

@@ -3,7 +3,7 @@
 
 declare_queues_on_third() {
     jq -n '{queues: [range(300) | {name: "plain\(.)", durable: true, auto_delete: false, arguments: {}}]}' |
-        api rabbit-node3 definitions/%2F -H 'Content-Type: application/json' --data-binary @-
+        api rabbit-node3 definitions/%2F --data-binary @-
 }
 
 routed_queues() { ctl node1 eval 'mnesia:table_info(rabbit_queue, size).'; }

@@ -57,7 +57,7 @@ case_messages_are_conserved() {
 }
 
 case_messages_are_conserved_in_500_scenarios() {
-    conserve --scenarios 500 --workers 12
+    conserve --scenarios "${CONSERVATION_SCENARIOS:-500}" --workers 12
 }
 
 conserve_under() { # round...; none for all

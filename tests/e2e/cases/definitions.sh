@@ -156,7 +156,7 @@ case_the_export_of_one_vhost_is_restored() {
 
 # Whether the broker answers an import with success, and then has the entry: it omits some queues silently.
 broker_imports() { # file
-    api rabbit-node1 definitions -H 'content-type: application/json' --data-binary "@$1" 2> /dev/null || return 1
+    api rabbit-node1 definitions --data-binary "@$1" 2> /dev/null || return 1
     api rabbit-node1 definitions | grep -F '"probe"' > /dev/null
 }
 

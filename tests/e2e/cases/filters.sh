@@ -17,7 +17,7 @@ case_filters_choose_what_the_manual_says() { compare_filters 16; }
 case_filters_choose_what_the_manual_says_in_200_more() { compare_filters 200; }
 
 publish_stamped() { # queue timestamp
-    api rabbit-node1 exchanges/%2F/amq.default/publish -X POST -H 'content-type: application/json' \
+    api rabbit-node1 exchanges/%2F/amq.default/publish -X POST \
         -d "{\"routing_key\":\"$1\",\"payload\":\"\",\"payload_encoding\":\"string\",\"properties\":{\"timestamp\":$2}}"
 }
 

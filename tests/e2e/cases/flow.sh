@@ -2,7 +2,7 @@
 # Faults that stop messages or clients while every member runs, and their remedies.
 
 traffic() { start "$1" in_operator /usr/bin/python3 "$LAB_DIR/lib/traffic.py" "$LAB_VIP:5671" "$1"; }
-put() { api rabbit-node1 "$1" -X PUT -H 'content-type: application/json' --data-binary "$2"; } # path body
+put() { api rabbit-node1 "$1" -X PUT --data-binary "$2"; } # path body
 finds() { status_shows "any(.findings[]; .id == \"$1\" and (tostring | test(\"$2\")))"; } # id pattern
 begins_with() { status_shows ".findings[0] | .severity == \"critical\" and (.title | test(\"$1\"))"; }
 enable_links() { inside "$1" rabbitmq-plugins -q enable rabbitmq_shovel_management rabbitmq_federation_management; }

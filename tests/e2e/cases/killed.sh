@@ -100,7 +100,7 @@ case_a_member_is_removed_though_its_operator_is_killed() {
     killed_once between step_over between 0
     expect_members "$THREE" node1 node2 node3
     expect "the app of node3 runs" app_runs rabbit-node3
-    [[ $RELEASE != 4.3 ]] || return 0
+    ! is_since 4.3 || return 0
 
     # A RAM member cannot hold a replica.
     begin changing node-type "$THIRD" ram

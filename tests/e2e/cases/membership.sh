@@ -150,7 +150,7 @@ case_a_member_is_kicked_out_and_rejoins() {
 }
 
 case_a_member_turns_to_ram_and_back() {
-    if [[ $RELEASE == 4.3 ]]; then
+    if is_since 4.3; then
         destroy node-type "$THIRD" ram
         expect_code 2
         expect "version and store" says "RAM nodes were removed in RabbitMQ 4.3; this is RabbitMQ $(ctl node1 version) · khepri"

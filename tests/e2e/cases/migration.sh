@@ -188,7 +188,7 @@ make_declarations_work() {
 }
 
 case_ready_is_judged_by_the_clients() {
-    [[ $RELEASE != 4.3 ]] || skip "this release denies global QoS"
+    ! is_since 4.3 || skip "this release denies global QoS"
     make_declarations_work
     start clients queue_client node2 habits
     eventually 40 "the statistics show the poll" advises polled 'needs_client_change.*basic.get'

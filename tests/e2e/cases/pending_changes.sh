@@ -101,7 +101,7 @@ case_a_shovel_that_cannot_log_in_again_fails_the_restart() {
     for node in node1 node2 node3; do enable_links "rabbit-$node"; done
     ctl node1 add_user mover old
     ctl node1 set_permissions mover '.*' '.*' '.*'
-    api rabbit-node3 parameters/shovel/%2F/relay -X PUT -H 'content-type: application/json' \
+    api rabbit-node3 parameters/shovel/%2F/relay -X PUT \
         -d "{\"value\":{\"src-uri\":\"$uri\",\"src-queue\":\"outbox\",\"dest-uri\":\"$uri\",\"dest-queue\":\"inbox\"}}"
     eventually 60 "the shovel has connected" is_connected mover
     node=$(api rabbit-node1 shovels | jq -r first.node)

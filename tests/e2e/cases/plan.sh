@@ -142,7 +142,7 @@ case_a_lost_quorum_is_refused_and_named() {
 case_without_queues_the_metadata_store_decides() {
     local wanted=0
     # Khepri itself needs a quorum; Mnesia and classic queues have none to lose.
-    [[ $RELEASE != 4.3 ]] || wanted=2
+    ! is_since 4.3 || wanted=2
     without_node2
     before
     rmqtop plan restart-app "$NODE3"

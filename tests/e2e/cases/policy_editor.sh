@@ -36,7 +36,7 @@ case_the_policy_editor_sets_keys_and_keeps_what_a_queue_would_lose() {
     declare_queue edited classic
     # Dead letters that reach no queue would be a risk, for which the prompt wants a name.
     declare_queue rejects classic
-    api rabbit-node1 bindings/%2F/e/amq.fanout/q/rejects -X POST -H 'content-type: application/json' -d '{}'
+    api rabbit-node1 bindings/%2F/e/amq.fanout/q/rejects -X POST -d '{}'
     open_on_edited_queue 'no policy|PATTERN'
     press e
     eventually 10 "a new policy for that queue" on_screen '1 queue: edited'

@@ -29,7 +29,7 @@ case_a_whole_cluster_is_stopped_here_and_started_elsewhere() {
     another_machine
     rmqtop run start-cluster --execute
     expect_code 0
-    if [[ $RELEASE != 4.3 ]]; then
+    if ! is_since 4.3; then
         # rabbit-node1 holds the VIP, so it was stopped last.
         expect "the one that stopped last started first" \
             grep -q 'step 1 of .*: start rabbitmq-server of rabbit@rabbit-node1;' "$out"
@@ -51,7 +51,7 @@ case_the_member_that_stopped_last_is_lost() {
     declare_queue safe quorum
     stop_all
     "$LAB" kill rabbit-node1
-    if [[ $RELEASE == 4.3 ]]; then
+    if is_since 4.3; then
         rmqtop plan forget-offline rabbit-node1 --on rabbit-node3
         expect_code 2
         expect "it says why" says 'is not supported'
@@ -74,7 +74,7 @@ case_the_member_that_stopped_last_is_lost() {
 }
 
 case_a_lost_member_is_forgotten_on_the_disk_of_a_survivor() {
-    [[ $RELEASE != 4.3 ]] || skip "Khepri cannot forget a member offline"
+    ! is_since 4.3 || skip "Khepri cannot forget a member offline"
     use_up_lab
     fill_stream log node1 3
     inside rabbit-node3 systemctl stop rabbitmq-server

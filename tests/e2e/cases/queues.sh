@@ -191,7 +191,7 @@ case_a_user_who_may_not_publish_takes_no_last_delivery() {
     may_write '^$'
     for _ in 1 2; do rmqtop run queue-look frail --execute; done
     may_write '.*'
-    if [[ $RELEASE != 4.3 ]]; then
+    if ! is_since 4.3; then
         expect "what it lacks" says 'the write permission for amq.default'
         for _ in 1 2; do expect_done queue-look frail; done
         expect "that copies replaced them" says '3 at the delivery limit'
@@ -277,7 +277,7 @@ case_a_look_at_a_full_queue_loses_nothing() {
         '{"pattern":"^full$","definition":{"max-length":10,"overflow":"reject-publish"}}'
     eventually 30 "the policy applies" has_policy_cap
     for _ in 1 2; do rmqtop run queue-look full --execute; done
-    [[ $RELEASE == 4.3 ]] || expect "why it is refused" says 'could be the last delivery'
+    is_since 4.3 || expect "why it is refused" says 'could be the last delivery'
     expect_same "its messages" 30 "$(numbers_in full | wc -l)"
 }
 
@@ -402,7 +402,7 @@ is_logged() { # words
 }
 
 case_a_queue_that_is_down_is_not_called_absent() {
-    api rabbit-node3 queues/%2F/mail -X PUT -H 'content-type: application/json' -d '{"durable":true,"node":"rabbit@rabbit-node3"}'
+    api rabbit-node3 queues/%2F/mail -X PUT -d '{"durable":true,"node":"rabbit@rabbit-node3"}'
     ctl node3 stop_app
     eventually 20 "the queue is down" lists queues 'map(.state) == ["down"] or map(.state) == ["stopped"]'
     rmqtop plan queue-purge mail

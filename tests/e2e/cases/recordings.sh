@@ -47,7 +47,7 @@ case_record_mistakes_of_applications() {
 
 declare_bound() { # queue
     put "queues/shop/$1" '{"durable":true}'
-    api rabbit-node1 "bindings/shop/e/events/q/$1" -X POST -H 'content-type: application/json' -d "{\"routing_key\":\"$1\"}"
+    api rabbit-node1 "bindings/shop/e/events/q/$1" -X POST -d "{\"routing_key\":\"$1\"}"
 }
 
 declare_anew() { api rabbit-node1 "queues/shop/$1" -X DELETE && sleep 8 && put "queues/shop/$1" '{"durable":true}'; }

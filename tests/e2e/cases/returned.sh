@@ -28,7 +28,7 @@ case_a_forgotten_member_comes_back_and_rejoins() {
     config_file > /dev/null
     start watch rmqtop_raw watch --format jsonl
     eventually 60 "node3 cannot boot" cannot_boot
-    if [[ $RELEASE != 4.3 ]]; then
+    if ! is_since 4.3; then
         eventually 90 "node3 is restarting" is_restarting
         check_ends_with 2 || fail "check ends with 2"
         expect "the reason from its log" says 'inconsistent_cluster'
@@ -36,7 +36,7 @@ case_a_forgotten_member_comes_back_and_rejoins() {
     fi
     rmqtop plan start-node "$THIRD"
     expect_code 2
-    [[ $RELEASE == 4.3 ]] || expect "start-node says what answers it" says "rejoin $THIRD"
+    is_since 4.3 || expect "start-node says what answers it" says "rejoin $THIRD"
     rmqtop plan rejoin "$THIRD"
     expect_code 0
     expect "its data stays beside it" says "$data.bak-"

@@ -173,7 +173,7 @@ part_ways() {
 }
 
 case_a_partition_is_reported_and_ended() {
-    [[ $RELEASE != 4.3 ]] || skip "Khepri ends a partition by itself"
+    ! is_since 4.3 || skip "Khepri ends a partition by itself"
     part_ways
     eventually 30 "the brokers report a partition" status_shows '.broker.partitions != []'
     expect "no side's messages pass for the cluster's" shows '.broker.totals.messages == null'

@@ -12,7 +12,7 @@ vip_admits() { # scheme://user:password [CA file]
     for _ in 1 2 3; do application once "$1@$LAB_VIP:5671/%2F" "${@:2}" 2> /dev/null || return 1; done
 }
 
-put_json() { api rabbit-node1 "$1" -X PUT -H 'content-type: application/json' -d "$2"; }
+put_json() { api rabbit-node1 "$1" -X PUT -d "$2"; }
 
 add_application_user() {
     put_json users/app '{"password":"word","tags":""}'

@@ -12,6 +12,8 @@ done
 # rabbit-node1 → node1, as the cases write it.
 host() { printf 'rabbit-%s' "$1"; }
 
+is_since() { printf '%s\n' "$1" "$RELEASE" | sort --version-sort --check=quiet; } # release
+
 ctl() { # node command...
     local node=$1
     shift

@@ -6,7 +6,7 @@
 api() { # host path [curl option...]
     local host=$1 path=$2
     shift 2
-    in_operator curl -sS -f -m 10 --config "$LAB_STATE/guest.curl" "$@" \
+    in_operator curl -sS -f -m 10 --config "$LAB_STATE/guest.curl" -H 'content-type: application/json' "$@" \
         "http://${LAB_ADDRESS[$host]}:15672/api/$path"
 }
 

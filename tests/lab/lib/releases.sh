@@ -95,8 +95,14 @@ offer_release() { # release
     prepare_conda "$1"
     for host in "${LAB_HOSTS[@]}"; do
         file=$(host_root "$host")/root/install-$1
-        printf '%s\n' '#!/bin/bash -e' "$(declare -p CONDA_OF LAB_CACHE && declare -f conda_prefix install_from_conda)" \
-            'host_root() { :; }' "install_from_conda here $1" 'systemctl daemon-reload' > "$file"
+        printf '%s\n' '#!/bin/bash -e' 'host_root() { :; }' > "$file"
+        if is_supplied "$1"; then
+            cp -r "$RMQTOP_LAB_BROKER" "${file%/*}/broker"
+            printf '%s\n' "$(declare -f die install_supplied)" "RMQTOP_LAB_BROKER=/root/broker install_supplied here $1"
+        else
+            printf '%s\n' "$(declare -p CONDA_OF LAB_CACHE && declare -f conda_prefix install_from_conda)" "install_from_conda here $1"
+        fi >> "$file"
+        echo 'systemctl daemon-reload' >> "$file"
         chmod +x "$file"
     done
 }

@@ -137,7 +137,7 @@ lab_populate() { # [--small]
     describe_site "${size[@]}" > "$SITE_STATE/site.json"
     enable_protocols
     each add_proxies -- "${LAB_BALANCERS[@]}"
-    site_definitions | api rabbit-node1 definitions -m 300 -H 'Content-Type: application/json' --data-binary @-
+    site_definitions | api rabbit-node1 definitions -m 300 --data-binary @-
     say "brokers and proxies ready after $(elapsed "$t0") s"
     start_applications
     say "instance '$LAB_NAME' is populated after $(elapsed "$t0") s"
