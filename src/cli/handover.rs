@@ -256,11 +256,15 @@ fn state(app: &App, now: Moment) -> Vec<String> {
         .reach(&Without::default(), now)
         .into_iter()
         .map(|it| it.to_string());
+    let withheld = match totals.withheld() {
+        Some(withheld @ 1..) => format!(", {} delayed or held back", format::count(withheld)),
+        Some(0) | None => String::new(),
+    };
     let facts = std::iter::once(model.capability(now).words())
         .chain(reach)
         .chain([
             format!(
-                "messages: in {}, out {}, {} ready, {} unacknowledged",
+                "messages: in {}, out {}, {} ready, {} unacknowledged{withheld}",
                 rate(totals.publish_rate),
                 rate(totals.deliver_rate),
                 count(model.waiting_messages(totals.ready)),

@@ -31,6 +31,6 @@ fn delayed_messages_and_the_age_of_the_oldest_are_shown_where_the_broker_has_the
     stage.press("enter");
     shows(
         &stage.text(80, 24),
-        &[&["delayed", "5, waiting"], &["head", "2h"]],
+        &[&["delayed", "5, not due"], &["head", "2h"]],
     );
 }

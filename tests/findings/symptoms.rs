@@ -57,6 +57,35 @@ fn a_queue_is_balanced(
     );
 }
 
+/// What seems to vanish is in the queue, and not due yet.
+#[rstest]
+#[case::retried(REJECTS)]
+#[case::scheduled(Phase { limit: 0, finished: 10, ..HUNG })]
+fn delayed_messages_are_not_lost(#[case] phase: Phase) {
+    let mut queue = Past::of(&[(60, WELL), (70, phase)]).queue("orders");
+    queue["queue_type"] = "quorum".into();
+    let has_loss = |queue: &Value| {
+        let found = sees(healthy(), &json!({ "queues": [queue] }));
+        found.iter().any(|finding| finding.id == "F1")
+    };
+    assert!(has_loss(&queue));
+    for pointer in ["", "/close_look/recent", "/close_look/hour"] {
+        let samples = queue.pointer_mut(pointer).unwrap();
+        let series =
+            |name: &str| -> Vec<u64> { serde_json::from_value(samples[name].clone()).unwrap() };
+        let (published, finished) = (series("published"), series("finished"));
+        let mut withheld: Vec<u64> = published
+            .iter()
+            .zip(finished)
+            .map(|(all, done)| all - done)
+            .collect();
+        // A length has one more sample than a counter.
+        withheld.push(*withheld.last().unwrap());
+        samples["withheld"] = json!(withheld[1..]);
+    }
+    assert!(!has_loss(&queue));
+}
+
 #[rstest]
 #[case::keeps_up(Phase { limit: 0, ..HUNG }, "")]
 #[case::hangs(HUNG, "F5 warning")]

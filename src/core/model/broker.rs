@@ -164,7 +164,7 @@ pub struct Churn {
 /// Message counts (messages) and rates (messages per second) of the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct MessageTotals {
-    /// Ready and unacknowledged together.
+    /// All that the queues keep, also delayed ones.
     pub messages: Option<u64>,
     /// Ready for delivery.
     pub ready: Option<u64>,
@@ -190,7 +190,15 @@ pub struct MessageTotals {
     pub listeners: Vec<Listener>,
 }
 
-/// One listening socket.
+impl MessageTotals {
+    /// The messages that are delayed, or held for dead lettering.
+    pub fn withheld(&self) -> Option<u64> {
+        let known = self.ready?.saturating_add(self.unacknowledged?);
+        Some(self.messages?.saturating_sub(known))
+    }
+}
+
+/// One listening TCP socket.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listener {
     /// The node that listens.

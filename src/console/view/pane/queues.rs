@@ -261,8 +261,10 @@ pub(super) fn ready(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     scene.count(row.figures().ready.filter(|_| !row.is_stream()))
 }
 
+/// The cheaper lists show only whether a queue withholds any message.
 fn delayed(row: &QueueRow) -> Option<u64> {
-    row.figures().messages.map(|_| row.delayed().unwrap_or(0))
+    let withheld = crate::model::fate::topology::Contents(row.figures()).withheld();
+    row.delayed().or(withheld.filter(|count| *count == 0))
 }
 
 /// The age of its next message, if that has a timestamp in the past.

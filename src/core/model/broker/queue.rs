@@ -226,7 +226,7 @@ impl QueueRow {
         self
     }
 
-    /// The messages that wait for a retry, if there are any. They are neither ready nor unacknowledged.
+    /// The messages that wait for a retry or for their delivery time, if there are any. They are neither ready nor unacknowledged.
     #[doc(hidden)]
     pub fn delayed(&self) -> Option<u64> {
         self.figures.as_ref()?.delayed

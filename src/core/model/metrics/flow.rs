@@ -160,6 +160,9 @@ pub struct QueueFlow {
 pub struct Samples {
     pub ready: Series,
     pub unacknowledged: Series,
+    /// The messages that are delayed, or held for dead lettering; empty if there were none.
+    #[serde(skip_serializing_if = "Series::is_empty")]
+    pub withheld: Series,
     pub published: Series,
     pub delivered: Series,
     pub redelivered: Series,
@@ -254,6 +257,10 @@ pub struct ChannelUse {
 }
 
 impl Series {
+    fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// The samples that span the last `steps` steps, or all.
     pub fn tail(&self, steps: usize) -> &[u64] {
         self.0

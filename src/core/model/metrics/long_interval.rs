@@ -81,6 +81,7 @@ impl Samples {
         let Self {
             ready,
             unacknowledged,
+            withheld,
             published,
             delivered,
             redelivered,
@@ -91,6 +92,7 @@ impl Samples {
         for series in [
             ready,
             unacknowledged,
+            withheld,
             published,
             delivered,
             redelivered,

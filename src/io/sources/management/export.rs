@@ -4,7 +4,7 @@
 
 use super::gaps::{self, Gaps, Supplement};
 use super::lists::{MIRRORS, PLAIN};
-use super::prometheus::{self, Counts};
+use super::prometheus::{self, Counts, Depth};
 use super::{Api, expect_ok, rows, wire};
 use crate::model::broker::{QueuePage, QueueRow};
 use crate::model::list::Page;
@@ -76,10 +76,8 @@ impl QueueExport {
         let mut queues = Vec::new();
         self.file.rewind()?;
         rows::each_queue(&self.file, |row| {
-            let both = row.figures().ready.zip(row.figures().unacknowledged);
-            queues.extend(
-                both.map(|(ready, unacknowledged)| (row.fingerprint(), ready, unacknowledged)),
-            );
+            let depth = Depth::from_figures(row.figures());
+            queues.extend(depth.map(|depth| (row.fingerprint(), depth)));
         })?;
         Ok(Counts::new(queues))
     }

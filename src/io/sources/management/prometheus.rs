@@ -20,6 +20,7 @@ const NODES: &str = "nodes?columns=name,running,contexts";
 const METRICS: &str = "metrics/detailed?family=queue_coarse_metrics";
 const READY: &[u8] = b"rabbitmq_detailed_queue_messages_ready{";
 const UNACKNOWLEDGED: &[u8] = b"rabbitmq_detailed_queue_messages_unacked{";
+const MESSAGES: &[u8] = b"rabbitmq_detailed_queue_messages{";
 const IDENTITY: &[u8] = b"rabbitmq_identity_info{";
 /// A node with 100,000 queues takes a second or two. After this limit, the management API is used
 /// instead.
@@ -88,6 +89,8 @@ fn read<S: Sink>(from: impl Read, node: &NodeName) -> Option<S> {
             table.ready(&sample(&text(rest))?, node);
         } else if let Some(rest) = line.strip_prefix(UNACKNOWLEDGED) {
             table.unacknowledged(&sample(&text(rest))?)?;
+        } else if let Some(rest) = line.strip_prefix(MESSAGES) {
+            table.messages(&sample(&text(rest))?)?;
         } else if let Some(rest) = line.strip_prefix(IDENTITY) {
             let own = format!("rabbitmq_node=\"{node}\"");
             String::from_utf8_lossy(rest).find(&own)?;
@@ -108,25 +111,62 @@ trait Sink: Default + Send + 'static {
     fn ready(&mut self, sample: &Sample<'_>, node: &NodeName);
     /// `None` if the sample belongs to another queue than the one at its position.
     fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()>;
+    /// Likewise. A quorum queue can hold messages that are neither ready nor unacknowledged.
+    fn messages(&mut self, sample: &Sample<'_>) -> Option<()>;
     fn is_complete(&self) -> bool;
 }
 
-/// The message counts of all nodes, in 24 bytes for each queue.
+/// The message counts of one queue.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Depth {
+    ready: u64,
+    unacknowledged: u64,
+    messages: u64,
+}
+
+impl Depth {
+    pub(super) fn from_figures(figures: QueueFigures) -> Option<Self> {
+        Some(Self {
+            ready: figures.ready?,
+            unacknowledged: figures.unacknowledged?,
+            messages: figures.messages?,
+        })
+    }
+
+    fn from_ready(sample: &Sample<'_>) -> Self {
+        Self {
+            ready: sample.value,
+            ..Self::default()
+        }
+    }
+
+    fn figures(self) -> QueueFigures {
+        QueueFigures {
+            messages: Some(self.messages),
+            ready: Some(self.ready),
+            unacknowledged: Some(self.unacknowledged),
+            ..QueueFigures::default()
+        }
+    }
+}
+
+/// The message counts of all nodes, in 32 bytes for each queue.
 #[derive(Debug)]
 pub(super) struct Counts(Vec<Nameless>);
 
 #[derive(Debug, Default)]
 struct Nameless {
     node: Option<NodeName>,
-    /// The hash of vhost and name, the ready messages, and the unacknowledged ones.
-    queues: Vec<(u64, u64, u64)>,
-    /// How many queues have both counts.
-    done: usize,
+    /// By the hash of vhost and name.
+    queues: Vec<(u64, Depth)>,
+    /// How many queues have their second count, and their third.
+    with_unacknowledged: usize,
+    with_messages: usize,
 }
 
 impl Counts {
-    /// Takes the fingerprint, the ready and the unacknowledged messages of each queue.
-    pub(super) fn new(mut queues: Vec<(u64, u64, u64)>) -> Self {
+    /// Takes the fingerprint and the counts of each queue.
+    pub(super) fn new(mut queues: Vec<(u64, Depth)>) -> Self {
         queues.sort_unstable();
         Self(vec![Nameless {
             queues,
@@ -138,38 +178,43 @@ impl Counts {
     pub(super) fn of(&self, row: &QueueRow) -> Option<QueueFigures> {
         let key = row.fingerprint();
         let leader = self.0.iter().filter(|it| it.node == row.leader);
-        let &(_, ready, unacknowledged) = leader.chain(&self.0).find_map(|it| {
+        let (_, depth) = leader.chain(&self.0).find_map(|it| {
             it.queues
                 .get(it.queues.binary_search_by_key(&key, |queue| queue.0).ok()?)
         })?;
-        Some(figures(ready, unacknowledged))
+        Some(depth.figures())
     }
 }
 
-fn figures(ready: u64, unacknowledged: u64) -> QueueFigures {
-    QueueFigures {
-        messages: ready.checked_add(unacknowledged),
-        ready: Some(ready),
-        unacknowledged: Some(unacknowledged),
-        ..QueueFigures::default()
+impl Nameless {
+    fn depth_at(&mut self, position: usize, sample: &Sample<'_>) -> Option<&mut Depth> {
+        let (key, depth) = self.queues.get_mut(position)?;
+        (*key == fingerprint(&sample.vhost, &sample.queue)).then_some(depth)
     }
 }
 
 impl Sink for Nameless {
     fn ready(&mut self, sample: &Sample<'_>, node: &NodeName) {
         self.node.get_or_insert_with(|| node.clone());
-        self.queues
-            .push((fingerprint(&sample.vhost, &sample.queue), sample.value, 0));
+        let key = fingerprint(&sample.vhost, &sample.queue);
+        self.queues.push((key, Depth::from_ready(sample)));
     }
 
     fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()> {
-        let (key, _, unacknowledged) = self.queues.get_mut(self.done)?;
-        (*unacknowledged, self.done) = (sample.value, self.done + 1);
-        (*key == fingerprint(&sample.vhost, &sample.queue)).then_some(())
+        self.depth_at(self.with_unacknowledged, sample)?
+            .unacknowledged = sample.value;
+        self.with_unacknowledged += 1;
+        Some(())
+    }
+
+    fn messages(&mut self, sample: &Sample<'_>) -> Option<()> {
+        self.depth_at(self.with_messages, sample)?.messages = sample.value;
+        self.with_messages += 1;
+        Some(())
     }
 
     fn is_complete(&self) -> bool {
-        self.done == self.queues.len()
+        self.with_unacknowledged == self.queues.len() && self.with_messages == self.queues.len()
     }
 }
 
@@ -177,18 +222,16 @@ impl Sink for Nameless {
 #[derive(Default)]
 struct Table {
     rows: Vec<QueueRow>,
-    ready: Vec<u64>,
-    /// How many rows have both counts.
-    done: usize,
+    counts: Nameless,
     /// What the rows of each vhost share.
     facts: BTreeMap<String, Arc<QueueFacts>>,
-    /// One row per distinct pair of counts, so that equal counts are stored once.
-    figures: BTreeMap<(u64, u64), QueueRow>,
+    /// One row per distinct set of counts, so that equal counts are stored once.
+    figures: BTreeMap<Depth, QueueRow>,
 }
 
 impl Sink for Table {
     fn is_complete(&self) -> bool {
-        self.done == self.rows.len()
+        self.counts.is_complete()
     }
 
     fn ready(&mut self, sample: &Sample<'_>, node: &NodeName) {
@@ -204,20 +247,26 @@ impl Sink for Table {
         });
         self.rows
             .push(QueueRow::new(QueueName::new(&sample.queue), facts));
-        self.ready.push(sample.value);
+        self.counts.ready(sample, node);
     }
 
     fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()> {
-        let (row, ready) = (self.rows.get_mut(self.done)?, *self.ready.get(self.done)?);
-        if row.name.0.raw() != sample.queue || row.vhost.0.raw() != sample.vhost {
+        self.counts.unacknowledged(sample)
+    }
+
+    fn messages(&mut self, sample: &Sample<'_>) -> Option<()> {
+        let position = self.counts.with_messages;
+        if position >= self.counts.with_unacknowledged {
             return None;
         }
+        self.counts.messages(sample)?;
+        let &(_, depth) = self.counts.queues.get(position)?;
+        let row = self.rows.get_mut(position)?;
         let like = self
             .figures
-            .entry((ready, sample.value))
-            .or_insert_with(|| row.clone().counted(figures(ready, sample.value)));
+            .entry(depth)
+            .or_insert_with(|| row.clone().counted(depth.figures()));
         row.count_like(like);
-        self.done += 1;
         Some(())
     }
 }
@@ -271,6 +320,8 @@ rabbitmq_detailed_queue_messages_ready{vhost="/",queue="a\"b\\c,} ä"} 7
 rabbitmq_detailed_queue_messages_ready{vhost="shop",queue="paid"} 0
 rabbitmq_detailed_queue_messages_unacked{vhost="/",queue="a\"b\\c,} ä"} 2
 rabbitmq_detailed_queue_messages_unacked{vhost="shop",queue="paid"} 30
+rabbitmq_detailed_queue_messages{vhost="/",queue="a\"b\\c,} ä"} 9
+rabbitmq_detailed_queue_messages{vhost="shop",queue="paid"} 50
 rabbitmq_detailed_queue_info{vhost="/",queue="other",membership="follower"} 1
 rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
 "#;
@@ -298,7 +349,7 @@ rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
     fn counts_are_matched_to_queues_even_with_escaped_names() {
         assert_eq!(
             read(TEXT).unwrap(),
-            [r#"/ a"b\c,} ä: 7 of 9"#, "shop paid: 0 of 30"]
+            [r#"/ a"b\c,} ä: 7 of 9"#, "shop paid: 0 of 50"]
         );
     }
 

@@ -144,21 +144,19 @@ pub(super) fn one(
     // The latest comes first.
     let samples = (0..SAMPLES).map(|ago| queue.messages * (100 - (ago * 7) % 23) / 100);
     let samples: Vec<Value> = samples.map(|count| json!({ "sample": count })).collect();
-    row.extend([
-        (
-            "arguments".to_owned(),
-            world
-                .arguments
-                .get(&queue.name)
-                .cloned()
-                .unwrap_or_else(|| json!({ "x-queue-type": queue.type_name() })),
-        ),
-        ("messages_details".to_owned(), json!({ "samples": samples })),
-    ]);
-    if columns.is_some_and(|it| it.contains("messages_details"))
-        && let Some(counters) = row.get_mut("message_stats")
-    {
-        super::samples::add_counters(counters, SAMPLES);
+    let arguments = world.arguments.get(&queue.name).cloned();
+    row.insert(
+        "arguments".to_owned(),
+        arguments.unwrap_or_else(|| json!({ "x-queue-type": queue.type_name() })),
+    );
+    // The invented past is for the charts. It would not fit the samples of the ready messages.
+    if columns.is_none_or(|columns| !columns.contains("messages_ready_details")) {
+        row.insert("messages_details".to_owned(), json!({ "samples": samples }));
+        if columns.is_some_and(|columns| columns.contains("messages_details"))
+            && let Some(counters) = row.get_mut("message_stats")
+        {
+            super::samples::add_counters(counters, SAMPLES);
+        }
     }
     if queue.is_stream {
         row.insert(

@@ -97,10 +97,7 @@ fn withheld(app: &App, queue: &crate::model::subject::Subject) -> Option<String>
         .figures()
         .unacknowledged
         .filter(|_| row.figures().consumers > Some(0));
-    let kinds = [
-        (held, "held by consumers"),
-        (row.delayed(), "waiting for a retry"),
-    ];
+    let kinds = [(held, "held by consumers"), (row.delayed(), "delayed")];
     let parts: Vec<String> = kinds
         .into_iter()
         .filter_map(|(number, kind)| {

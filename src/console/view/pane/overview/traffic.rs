@@ -132,7 +132,8 @@ fn recent_rates(scene: &Scene<'_>) -> String {
 /// What the figures lack.
 fn doubt(scene: &Scene<'_>, samples: &[&Sample]) -> Option<String> {
     let model = &scene.app.model;
-    let is_counted = model.figures_of_one_side(scene.at).messages.is_some();
+    let totals = model.figures_of_one_side(scene.at);
+    let is_counted = totals.messages.is_some();
     if is_counted && !model.partitioned(scene.at).is_empty() {
         Some("of one side of the partition".to_owned())
     } else if model.current_totals(scene.at).is_none() || model.keeps_no_statistics(scene.at) {
@@ -143,6 +144,11 @@ fn doubt(scene: &Scene<'_>, samples: &[&Sample]) -> Option<String> {
         Some(format!("too low: {bare}"))
     } else if let missing @ 1.. = scene.app.changes.depth.unavailable {
         Some(format!("without {}", count(missing, "unavailable queue")))
+    } else if let Some(withheld @ 1..) = totals.withheld() {
+        Some(format!(
+            "and {} delayed or held back",
+            format::count(withheld)
+        ))
     } else if !model.directory.uncounted.is_empty() {
         Some(format!(
             "without {} clients: the broker keeps no rates for them",

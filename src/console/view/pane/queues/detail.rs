@@ -85,7 +85,7 @@ fn waiting(page: &mut Page<'_>, row: &QueueRow) {
     if let Some(delayed) = row.delayed() {
         page.figure(
             "delayed",
-            Some(format!("{}, waiting for a retry", format::count(delayed))),
+            Some(format!("{}, not due yet", format::count(delayed))),
         );
     }
     if let Some(age) = super::head_age(row, &page.scene) {

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const RECENT: &str = "lengths_age=600&lengths_incr=10&msg_rates_age=600&msg_rates_incr=10&data_rates_age=600&data_rates_incr=10";
 const HOUR: &str = "lengths_age=3600&lengths_incr=60&msg_rates_age=3600&msg_rates_incr=60";
-const SAMPLES: &str = "name,type,reductions_details.samples,messages_ready_details.samples,messages_unacknowledged_details.samples,\
+const SAMPLES: &str = "name,type,reductions_details.samples,messages_details.samples,messages_ready_details.samples,messages_unacknowledged_details.samples,\
     message_stats.publish_details.samples,message_stats.deliver_get_details.samples,\
     message_stats.redeliver_details.samples,message_stats.get_details.samples,\
     message_stats.ack_details.samples,message_stats.deliver_get,message_stats.get_no_ack,\

@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 const QUEUES: &str = "lengths_age=600&lengths_incr=60&msg_rates_age=600&msg_rates_incr=60\
     &columns=vhost,name,type,node,members,slave_nodes,arguments,policy,effective_policy_definition,consumers,\
     messages,messages_ready,messages_unacknowledged,messages_dlx,message_bytes,message_bytes_ready,\
-    message_bytes_ram,memory,segments,head_message_timestamp,messages_ready_details.samples,\
+    message_bytes_ram,memory,segments,head_message_timestamp,messages_details.samples,messages_ready_details.samples,\
     messages_unacknowledged_details.samples,message_stats.deliver_get_details.samples,\
     message_stats.ack_details.samples,message_stats.redeliver_details.samples,message_stats.deliver_get,\
     message_stats.ack,message_stats.get,message_stats.get_no_ack,message_stats.deliver_no_ack,\
@@ -46,14 +46,29 @@ fn unacknowledgeable(row: &Value) -> u64 {
     counted(row, "deliver_no_ack") + counted(row, "get_no_ack")
 }
 
+/// What a queue has beyond its ready and unacknowledged messages; empty if that is never anything.
+fn withheld(all: &Series, ready: &Series, unacknowledged: &Series) -> Series {
+    let mut samples = Vec::new();
+    for ((all, ready), unacknowledged) in all.0.iter().zip(&ready.0).zip(&unacknowledged.0) {
+        samples.push(all.saturating_sub(ready + unacknowledged));
+    }
+    if samples.iter().all(|sample| *sample == 0) {
+        return Series::default();
+    }
+    Series(samples)
+}
+
 pub(in crate::sources::management) fn samples(row: &Value) -> Samples {
     let counter = |name: &str| series(row, &format!("/message_stats/{name}"));
     let automatic = counter("deliver_no_ack").plus(counter("get_no_ack"));
     let is_automatic =
         automatic.0.is_empty() && unacknowledgeable(row) * 2 > counted(row, "deliver_get");
+    let ready = series(row, "/messages_ready");
+    let unacknowledged = series(row, "/messages_unacknowledged");
     Samples {
-        ready: series(row, "/messages_ready"),
-        unacknowledged: series(row, "/messages_unacknowledged"),
+        withheld: withheld(&series(row, "/messages"), &ready, &unacknowledged),
+        ready,
+        unacknowledged,
         published: counter("publish"),
         delivered: counter("deliver_get"),
         redelivered: counter("redeliver"),
@@ -219,14 +234,8 @@ pub(super) async fn confirm_stuck_letters(member: Member<'_>, queues: &mut [Queu
             None
         };
         let is_stuck = row.map_or(is_backed_up, |row| {
-            let [all, ready, held] = ["/messages", "/messages_ready", "/messages_unacknowledged"]
-                .map(|it| series(&row, it).0);
-            let mut letters = all
-                .into_iter()
-                .zip(ready)
-                .zip(held)
-                .map(|((all, ready), held)| all.saturating_sub(ready + held));
-            letters.clone().is_sorted() && letters.next() > Some(0)
+            let letters = samples(&row).withheld.0;
+            letters.is_sorted() && letters.first() > Some(&0)
         });
         if !is_stuck {
             queue.stuck_letters = 0;
@@ -304,6 +313,17 @@ fn subtract_stream(totals: &Series, newest: Option<u64>, samples: &[Value]) -> S
 mod tests {
     use super::{Series, subtract_stream};
     use serde_json::json;
+
+    #[test]
+    fn what_is_neither_ready_nor_unacknowledged_is_withheld() {
+        let details = |newer: u64, older: u64| json!({ "samples": [{ "sample": newer }, { "sample": older }] });
+        let row = json!({
+            "messages_details": details(35, 7),
+            "messages_ready_details": details(4, 6),
+            "messages_unacknowledged_details": details(1, 1),
+        });
+        assert_eq!(super::samples(&row).withheld.0, [0, 30]);
+    }
 
     #[test]
     fn a_stream_is_subtracted_minute_by_minute_as_far_as_it_is_known() {

@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 const COUNTERS: &str = "message_stats.publish_details.samples,message_stats.deliver_get_details.samples,\
     message_stats.ack_details.samples,message_stats.deliver_get,message_stats.deliver_no_ack,message_stats.get_no_ack";
 const VHOSTS: &str = "vhosts?msg_rates_age=600&msg_rates_incr=10&data_rates_age=600&data_rates_incr=10\
-    &columns=name,messages,recv_oct_details.samples,send_oct_details.samples,\
+    &columns=name,messages_ready,messages_unacknowledged,recv_oct_details.samples,send_oct_details.samples,\
     message_stats.drop_unroutable_details.samples,message_stats.return_unroutable_details.samples";
 /// With more queues, the samples are twice as far apart, which halves the broker's work.
 pub(super) const FINE: u64 = 500;
@@ -52,20 +52,15 @@ impl Counters {
         let samples = super::queues::samples(row);
         // A stream always has messages, but a reader that hangs holds some.
         let is_stream = row.get("type").is_some_and(|kind| kind == "stream");
-        let messages = count_at(
-            row,
-            if is_stream {
-                "/messages_unacknowledged"
-            } else {
-                "/messages"
-            },
-        )
-        .or(count_at(row, "/queue_totals/messages"));
+        let lengths = row.get("queue_totals").unwrap_or(row);
+        let ready = count_at(lengths, "/messages_ready").filter(|_| !is_stream);
+        // Delayed messages wait for their time, not for a consumer.
+        let waits = ready > Some(0) || count_at(lengths, "/messages_unacknowledged") > Some(0);
         Self {
             published: samples.published,
             delivered: samples.delivered,
             finished: samples.finished,
-            has_backlog: messages > Some(0) || count_at(row, "/consumers") == Some(0) && is_stream,
+            has_backlog: waits || count_at(row, "/consumers") == Some(0) && is_stream,
             step,
         }
     }
@@ -198,7 +193,7 @@ pub(super) async fn of_queues(
     };
     let age = if is_costly { 40 } else { 600 };
     let query = format!(
-        "msg_rates_age={age}&msg_rates_incr={step}&columns=vhost,name,type,consumers,messages,messages_unacknowledged,{COUNTERS}"
+        "msg_rates_age={age}&msg_rates_incr={step}&columns=vhost,name,type,consumers,messages_ready,messages_unacknowledged,{COUNTERS}"
     );
     let judge = |row: &Value| {
         let vhost = VhostName(text_at(row, "/vhost")?);

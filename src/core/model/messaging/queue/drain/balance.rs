@@ -63,6 +63,14 @@ impl Wait<'_> {
         self.0.first().map_or(0, |step| step.messages().1)
     }
 
+    fn stored_before(self) -> u64 {
+        self.0.last().map_or(0, |step| step.stored().0)
+    }
+
+    fn stored_after(self) -> u64 {
+        self.0.first().map_or(0, |step| step.stored().1)
+    }
+
     /// The messages that consumers got and did not finish, including those that they still hold.
     fn unfinished(self) -> u64 {
         let held = self.0.last().map_or(0, |step| step.held.0);
@@ -72,12 +80,12 @@ impl Wait<'_> {
 
     /// This needs no count of the publishers.
     fn lost_after_delivery(self) -> u64 {
-        self.unfinished().saturating_sub(self.messages_after())
+        self.unfinished().saturating_sub(self.stored_after())
     }
 
     fn unaccounted(self) -> u64 {
-        (self.sum(|step| step.published) + self.messages_before().unwrap_or(0))
-            .saturating_sub(self.finished() + self.messages_after())
+        (self.sum(|step| step.published) + self.stored_before())
+            .saturating_sub(self.finished() + self.stored_after())
     }
 
     pub(super) fn missing(self) -> u64 {
@@ -120,7 +128,7 @@ impl Wait<'_> {
         let traffic = self.most(|step| {
             step.published
                 .max(step.finished)
-                .max(step.messages().0.abs_diff(step.messages().1))
+                .max(step.stored().0.abs_diff(step.stored().1))
         });
         self.is_steady(
             Self::lost_after_delivery,

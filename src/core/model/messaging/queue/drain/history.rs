@@ -16,6 +16,8 @@ pub(super) struct Step {
     pub(super) seconds: u64,
     pub(super) ready: (u64, u64),
     pub(super) held: (u64, u64),
+    /// Delayed, or held for dead lettering. These are in the queue, but no consumer can have them yet.
+    pub(super) withheld: (u64, u64),
     pub(super) published: u64,
     pub(super) delivered: u64,
     pub(super) redelivered: u64,
@@ -26,6 +28,12 @@ pub(super) struct Step {
 impl Step {
     pub(super) const fn messages(&self) -> (u64, u64) {
         (self.ready.0 + self.held.0, self.ready.1 + self.held.1)
+    }
+
+    /// All that the queue keeps.
+    pub(super) const fn stored(&self) -> (u64, u64) {
+        let (before, after) = self.messages();
+        (before + self.withheld.0, after + self.withheld.1)
     }
 
     pub(super) const fn is_pause(&self) -> bool {
@@ -109,6 +117,7 @@ pub(super) fn steps(
             seconds,
             ready: pair(&samples.ready, back + 1),
             held: pair(&samples.unacknowledged, back + 1),
+            withheld: pair(&samples.withheld, back + 1),
             published: rise(&samples.published),
             delivered: rise(&samples.delivered).saturating_sub(looked_at),
             redelivered: rise(&samples.redelivered).saturating_sub(looked_at),
