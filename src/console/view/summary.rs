@@ -34,8 +34,9 @@ pub fn short(summary: &Summary, columns: usize, height: usize) -> Vec<Row<'_>> {
     };
     let buries_harm = rows.iter().filter(is_harm).count() > HARM_ROWS.max(height / 3);
     if buries_harm || rows.len() + LEAST_STEPS.min(summary.steps.len()) > height {
-        rows = sentences(summary, shown(), columns, |entry| {
-            entry.terse.as_ref().unwrap_or(&entry.brief)
+        rows = sentences(summary, shown(), columns, |entry| match &entry.terse {
+            Some(terse) if wrap(&entry.brief, columns.saturating_sub(GUTTER)).len() > 1 => terse,
+            Some(_) | None => &entry.brief,
         });
     }
     rows.extend(steps(summary, columns, height.saturating_sub(rows.len())));
@@ -118,7 +119,7 @@ fn sentences<'s>(
     summary: &'s Summary,
     entries: impl Iterator<Item = &'s Entry>,
     columns: usize,
-    words: fn(&Entry) -> &String,
+    words: impl Fn(&Entry) -> &String,
 ) -> Vec<Row<'s>> {
     let headline = wrap(words(&summary.headline), columns).into_iter();
     let mut rows: Vec<Row<'s>> = headline

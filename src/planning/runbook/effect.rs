@@ -269,7 +269,12 @@ impl Effect {
         }
         let queues = self.objects.len();
         let number = count(queues, "queue");
-        (queues > 1 && self.kind != Kind::Roster).then(|| {
+        let fewest = if self.weight == Weight::PossibleLoss {
+            1
+        } else {
+            2
+        };
+        (queues >= fewest && self.kind != Kind::Roster).then(|| {
             if format!(" {}", self.words).contains(&format!(" {number}")) {
                 self.words.clone()
             } else {
