@@ -19,6 +19,7 @@ use rmqtop::runbook::loss::Consent;
 use rmqtop::runbook::plan::Verdict;
 use rmqtop::runbook::refused::Refused;
 use rmqtop::runbook::side_effects::is_refused_for_loss;
+use rmqtop::runbook::summary::Topic;
 use rmqtop::runs::offer::PlanOffer;
 use rmqtop::sim::faults::{Answered, Failure, Fault};
 use rstest::rstest;
@@ -204,6 +205,38 @@ async fn a_repair_is_planned_though_the_queues_cannot_be_listed(#[case] row: &st
         host: None,
     };
     offer(&demo, &subject, Some(fault)).await.unwrap();
+}
+
+/// The simulated hosts have none of the settings that these readings would show.
+#[rstest]
+#[case::connection_max("healthy | - | stop-app rabbit@rabbit-node3", "Listeners", Some(1))]
+#[case::firewall("healthy | - | vip-move --to rabbit-node2", "Listeners", Some(1))]
+#[case::changed_file(
+    "healthy | - | service rabbit-node2 haproxy reload",
+    "ConfigFiles",
+    None
+)]
+#[case::plugins("app-stopped | - | start-app rabbit@rabbit-node3", "Boot", None)]
+#[tokio::test]
+async fn an_outage_that_cannot_be_ruled_out_needs_a_name(
+    #[case] row: &str,
+    #[case] source: &str,
+    #[case] host: Option<usize>,
+) {
+    let (demo, subject) = Row::parse(&format!("4.4 {row}")).stage().await;
+    let outages = |offer: &PlanOffer| {
+        let entries = offer.proposal.summary.entries.iter();
+        entries.filter(|entry| entry.topic == Topic::Outage).count()
+    };
+    let usual = offer(&demo, &subject, None).await.unwrap();
+    let fault = Fault {
+        reading: format!("ssh {source}"),
+        failure: Failure::Error,
+        host,
+    };
+    let doubtful = offer(&demo, &subject, Some(fault)).await.unwrap();
+    assert!(outages(&doubtful) > outages(&usual));
+    assert_eq!(doubtful.proposal.plan.harm(), Harm::Disruption);
 }
 
 #[tokio::test]

@@ -58,7 +58,7 @@ async fn after(release: Release, events: &[Event]) -> Demo {
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_run_ends_a_power_cut(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::PowerCut, release).await;
     let (all, served) = quorum_queues(&demo);

@@ -7,7 +7,7 @@ use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
 use rmqtop::model::name::{HostName, QueueName};
 use rmqtop::model::observation::{Observation, SourceId, SourceKind};
-use rmqtop::runbook::plan::Refusal;
+use rmqtop::runbook::plan::{Refusal, Verdict};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Kind, Release, Seats, StartTrouble};
 use rmqtop::{clock, findings};
@@ -66,7 +66,7 @@ async fn refused(demo: &Demo, action: &Action) -> (String, String) {
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_crashed_replica_is_found_and_replaced(
-    #[values(Release::R310, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     let before = queues(&demo);
@@ -94,7 +94,7 @@ async fn a_crashed_replica_is_found_and_replaced(
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_with_a_damaged_wal_boots_again_and_keeps_its_classic_queues(
-    #[values(Release::R310, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     let before = queues(&demo);
@@ -150,6 +150,22 @@ async fn a_stopped_app_is_repaired_like_a_member_that_is_down() {
     done(&demo, repair(2, &[])).await;
     assert_eq!(queues(&demo), before);
     all_well(&demo).await;
+}
+
+/// On a later release, the scripts may take a repair for finished that is not.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_management_api_shows_a_replica_that_was_not_added_again() {
+    let demo = begin(Scenario::DamagedReplica, Release::R44).await;
+    let plan = demo.engine().plan(&repair(2, &[])).await.unwrap();
+    let proof = &plan.steps.last().unwrap().after[0];
+    assert_eq!(proof.needs(), [SourceKind::Queues]);
+    for (step, verdict) in [(0, Verdict::Failed), (1, Verdict::Passed)] {
+        let change = plan.steps[step].change.as_ref().unwrap();
+        demo.simulation.stage.with(|world| world.begin(2, change));
+        happens(&demo, &[]).await;
+        let model = look(&demo.engine()).await;
+        assert_eq!(proof.evaluate(&model, clock::now()).verdict, verdict);
+    }
 }
 
 /// The first run ends after its removal, and nobody resumes it.

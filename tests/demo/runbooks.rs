@@ -36,7 +36,7 @@ async fn happens(demo: &Demo, events: &[Event]) {
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_is_stopped_started_and_restarted(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     let stop = Action::StopNode {
@@ -81,9 +81,9 @@ async fn every_host_reboots_in_turn(#[values(Release::R310, Release::R43)] relea
 /// The plan names the intermediate releases and the features that the upgrade removes. It sends
 /// nothing.
 #[rstest]
-#[case(Release::R310, "3.10 → 3.11 → 3.12 → 3.13 → 4.2 → 4.3", true)]
-#[case(Release::R40, "4.0 → 4.2 → 4.3", false)]
-#[case(Release::R43, "4.3", false)]
+#[case(Release::R310, "3.10 → 3.11 → 3.12 → 3.13 → 4.2 → 4.4", true)]
+#[case(Release::R40, "4.0 → 4.2 → 4.4", false)]
+#[case(Release::R43, "4.3 → 4.4", false)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_upgrade_path_to_a_newer_release_is_shown(
     #[case] release: Release,
@@ -102,7 +102,7 @@ async fn the_upgrade_path_to_a_newer_release_is_shown(
             .join("\n")
     };
     assert_eq!(told("P75"), way);
-    assert_eq!(told("P77").contains("4.3 has no ha-mode"), loses_mirrors);
+    assert_eq!(told("P77").contains("4.4 has no ha-mode"), loses_mirrors);
     // The experimental flag of 4.0 does not have to be enabled.
     let flags = if release == Release::R43 { 4 } else { 3 };
     assert_eq!(
@@ -110,11 +110,7 @@ async fn the_upgrade_path_to_a_newer_release_is_shown(
         format!("{flags} stable feature flags are enabled")
     );
     assert!(plan.is_advice() && plan.steps.is_empty());
-    let last = if release == Release::R43 {
-        "upgrade to the latest 4.3"
-    } else {
-        "upgrade to the latest 4.3, with Erlang 27"
-    };
+    let last = "upgrade to the latest 4.4, with Erlang 27 to 29";
     assert!(plan.blast_radius.contains(&last.to_owned()), "{plan:#?}");
 }
 
@@ -181,7 +177,7 @@ async fn a_hung_node_is_killed_and_started() {
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn quorum_queues_shrink_grow_and_rebalance(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     let on_third = |demo: &Demo| {
@@ -206,7 +202,7 @@ async fn quorum_queues_shrink_grow_and_rebalance(
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_is_renamed(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     let name = ClusterName::parse("the other one").unwrap();
@@ -220,7 +216,7 @@ async fn a_cluster_is_renamed(
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cookie_is_aligned(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     happens(&demo, &[Event::ServiceStops(2), Event::Cookie(2, 7)]).await;
@@ -327,7 +323,7 @@ async fn a_member_on_a_load_balancer_host_is_forgotten_and_rejoins(
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_left_is_wiped(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::NodeDown, release).await;
     let forget = Action::Forget {

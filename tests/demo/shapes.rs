@@ -120,7 +120,7 @@ fn json(release: Release, state: &str, file: &str) -> Value {
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn answers_have_the_recorded_keys(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R43, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     let overview = ask(&demo, "overview?disable_stats=true").await;
@@ -172,7 +172,7 @@ async fn answers_have_the_recorded_keys(
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopped_member_matches_the_recording(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R43, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::AppStopped, release).await;
     let node = named(&ask(&demo, NODES).await, "rabbit@rabbit-node3");
@@ -188,7 +188,7 @@ async fn a_stopped_member_matches_the_recording(
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_drained_member_matches_the_recording(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R43, Release::R44)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     demo.simulation.stage.with(|world| {
@@ -232,7 +232,7 @@ fn value<'c>(cells: &'c [(String, String)], column: &str) -> Option<&'c str> {
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn statistics_have_the_recorded_columns_and_texts(
-    #[values(Release::R310, Release::R40, Release::R43)] release: Release,
+    #[values(Release::R310, Release::R40, Release::R43, Release::R44)] release: Release,
 ) {
     for (scenario, state) in [
         (Scenario::Healthy, "healthy"),

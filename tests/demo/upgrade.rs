@@ -73,7 +73,7 @@ async fn an_upgrade_takes_one_hop_and_goes_on_in_a_mixed_cluster() {
         .plan(&Action::UpgradeAdvice { to: None })
         .await
         .unwrap();
-    assert_eq!(advice.preflight[0].evidence, ["4.0 → 4.1 → 4.2 → 4.3"]);
+    assert_eq!(advice.preflight[0].evidence, ["4.0 → 4.1 → 4.2 → 4.4"]);
     assert!(
         demo.engine()
             .plan(&upgrade("4.2", Vec::new()))
@@ -199,4 +199,24 @@ async fn a_journal_without_the_originals_is_not_undone() {
         .plan(&migration_with("undo", &announced.run.0))
         .await;
     assert!(refusal.unwrap_err().reason.contains("lacks the original"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_to_4_4_is_finished_from_a_mixed_cluster() {
+    let demo = begin(Scenario::Healthy, Release::R43).await;
+    let upgrade = |only| Action::Upgrade {
+        to: "4.4".into(),
+        install_command: "true".into(),
+        only,
+    };
+    done(&demo, upgrade(vec![crate::runs::node(2)])).await;
+    let advice = Action::UpgradeAdvice { to: None };
+    let advice = demo.engine().plan(&advice).await.unwrap();
+    assert_eq!(advice.preflight[0].evidence, ["4.3 → 4.4"]);
+    let sent = done(&demo, upgrade(Vec::new())).await;
+    let stops = sent
+        .iter()
+        .filter(|line| line.contains("systemctl stop rabbitmq-server"));
+    assert_eq!(stops.count(), 2, "{sent:#?}");
+    again(&demo, upgrade(Vec::new())).await;
 }

@@ -168,7 +168,7 @@ fn the_clocks_of_the_hosts_are_compared_with_each_other(
 
 #[test]
 fn an_untested_release_gets_one_notice() {
-    for (release, notices) in [("3.7.28", 1), ("3.8.0", 0), ("4.3.9", 0), ("4.4.0", 1)] {
+    for (release, notices) in [("3.7.28", 1), ("3.8.0", 0), ("4.4.9", 0), ("4.5.0", 1)] {
         let mut cluster = healthy();
         for number in 0..3 {
             cluster.sees(number, Payload::Management(view(number, release, &[])));

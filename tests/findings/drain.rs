@@ -71,7 +71,7 @@ pub(crate) fn ids(findings: &[Finding]) -> Vec<&str> {
 #[case::absent_and_looked_at(&[(30, WELL), (100, ABSENT), (50, LOOK)], "Q4", "no application consumes")]
 #[case::absent_again(&[(600, ABSENT), (200, WELL), (140, ABSENT)], "Q4", "no application consumes")]
 #[case::slow_and_then_absent(&[(400, SLOW), (20, ABSENT)], "Q12", "no application consumes")]
-#[case::never_consumed(&[(370, ABSENT)], "Q12", "no deliveries so far")]
+#[case::never_consumed(&[(370, ABSENT)], "Q12", "no message finished so far")]
 #[case::hung(&[(30, WELL), (200, HUNG)], "Q7", "billing (user shop) holds 5 messages")]
 #[case::hung_and_growing(&[(30, WELL), (600, HUNG)], "Q7", "holds 5 messages")]
 #[case::hoarding(&[(30, WELL), (200, HOARD)], "Q7", "does not acknowledge them")]

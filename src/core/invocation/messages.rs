@@ -94,6 +94,10 @@ pub struct Taking {
     /// After how many deliveries the broker drops or dead-letters a message; `None` if requeuing
     /// does not count as a delivery.
     pub delivery_limit: Option<u64>,
+    /// The limit where requeuing does not count. A message that a lower limit has left beyond it is still dropped
+    /// when it is put back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure_limit: Option<u64>,
     /// Whether acknowledgements take effect only once they are replicated; false in older journals.
     #[serde(default)]
     pub is_quorum: bool,

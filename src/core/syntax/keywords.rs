@@ -59,7 +59,7 @@ pub const RABBITMQ: &str = "\
     default_queue_type default_user default_user_tags default_users default_vhost definitions \
     disk_free_limit disk_free_limit.absolute disk_free_limit.relative frame_max handshake_timeout heartbeat \
     listeners listeners.ssl listeners.tcp load_definitions log.console log.console.level log.file \
-    log.file.level loopback_users management management.listener management.listener.port \
+    log.file.level loopback_users management management.listener management.listener.port management.listeners \
     management.load_definitions management.path_prefix management.ssl management.ssl.port management.tcp \
     management.tcp.port max_message_size net_ticktime proxy_protocol queue_leader_locator \
     queue_master_locator ssl_options ssl_options.cacertfile ssl_options.certfile \

@@ -256,10 +256,7 @@ async fn secret_body(session: &Session<'_>, call: &ApiCall) -> Result<Option<Str
         return Ok(None);
     };
     if password.is_kept {
-        let user = session
-            .read(&request.path)
-            .await
-            .and_then(|it| serde_json::from_str::<serde_json::Value>(&it).ok());
+        let user = stored_user(session, &request.path).await;
         let user = user.ok_or("the user cannot be read, so its password could not be kept")?;
         for field in ["password_hash", "hashing_algorithm"] {
             let value = user.get(field).ok_or("the broker hides the hash of the password, and would clear it; give --password-file too")?;
@@ -273,6 +270,19 @@ async fn secret_body(session: &Session<'_>, call: &ApiCall) -> Result<Option<Str
         body.insert("password".to_owned(), new.into());
     }
     Ok(Some(serde_json::Value::Object(body).to_string()))
+}
+
+/// The user at `path`, with the hash of its password. From 4.4 only the definitions have that.
+async fn stored_user(session: &Session<'_>, path: &str) -> Option<serde_json::Value> {
+    let user: serde_json::Value = serde_json::from_str(&session.read(path).await?).ok()?;
+    if user.get("password_hash").is_some() {
+        return Some(user);
+    }
+    let all: serde_json::Value = serde_json::from_str(&session.read("definitions").await?).ok()?;
+    let mut users = all.get("users")?.as_array()?.iter();
+    users
+        .find(|exported| exported.get("name") == user.get("name"))
+        .cloned()
 }
 
 /// The planned part of a saved export.

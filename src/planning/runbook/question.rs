@@ -258,6 +258,13 @@ questions! { model, now;
     StreamsShrunk as streams_shrunk { node: NodeName, by: NodeName }
         ("{by} reports no replicated stream on {node}") from [Subject::Node(by.clone())]
         about [node], needs &[SourceKind::Streams], streams::shrunk(model.streams_of(by, now)?, node);
+    /// Without `grown`, the streams have left the member.
+    StreamsListed as streams_listed { node: NodeName, grown: Option<Growth> }
+        ("the management API shows that too")
+        about [node], needs QUEUES, streams::listed(model.listed_queues(now)?.0, node, *grown);
+    SoleConnectionsServed as sole_connections_served { by: NodeName }
+        ("the Raft group for sole connections of AMQP 1.0 has a leader, if there is one") from [Subject::Node(by.clone())]
+        about [], needs &[SourceKind::Streams], streams::serves_sole_connections(model.streams_of(by, now)?);
     QuorumLeadersSpread
         ("no running member leads more than its share of quorum queues")
         about [], needs &[SourceKind::Queues, SourceKind::Management],
@@ -434,6 +441,9 @@ questions! { model, now;
     ReplicasReplaced as replicas_replaced { node: NodeName, by: NodeName }
         ("{by} reports that the new replicas on {node} have caught up") from [Subject::Node(by.clone())]
         about [node], needs &[SourceKind::Replicas], replicas::replaced(model.replicas_by(by, now)?, node);
+    ReplicasListed as replicas_listed { node: NodeName, queues: Vec<crate::model::exposure::QueueId> }
+        ("the management API lists {node} as a member of {}", count(queues.len(), "repaired queue"))
+        about [node], needs QUEUES, replicas::listed(model, node, queues, now)?;
     CertificateServed as certificate_served { host: HostName, program: Program, ports: Vec<u16> }
         ("a handshake with port {} of {host} shows the valid certificate of its file", and(ports)) from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Certificates], super::judge::tls::served(model, host, *program, ports, now)?;

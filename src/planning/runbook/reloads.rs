@@ -36,6 +36,12 @@ pub fn complete(draft: &mut Draft, model: &Model) {
     for step in draft.plan.steps.iter().filter(|it| it.takes_back.is_none()) {
         for program in of_step(step, &model.inventory) {
             let (host, file) = (&step.host, deploy::kind(program));
+            if let Some(failure) = model.config_failure(host) {
+                outages.push(format!(
+                    "a change of {file} on {host} can cut clients off, and whether it has one is not known: {failure}"
+                ));
+                continue;
+            }
             let Some(mut faults) = model.pending_faults(host, file) else {
                 continue;
             };

@@ -161,7 +161,7 @@ case_a_member_is_upgraded() {
     expect_same "the release" '"4.1.3"' "$(ctl node3 eval 'rabbit_misc:version().')"
     expect "the messages" numbered_on rabbit-node3 count kept 50
     rmqtop run upgrade-advice
-    expect "advice for a mixed cluster" says '4.0 → 4.1 → 4.2 → 4.3'
+    expect "advice for a mixed cluster" says '4.0 → 4.1 → 4.2 → 4.4'
 }
 
 plainly() { carry_out "${@:2}"; }

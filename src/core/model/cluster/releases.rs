@@ -27,7 +27,7 @@ macro_rules! features {
 
 features! {
     /// The releases that the lab runs.
-    Tested (3, 8, 0)..(4, 4, 0);
+    Tested (3, 8, 0)..(4, 5, 0);
     /// A quorum queue ignores a policy that has a key which it does not know; see `policy::support`.
     QuorumPolicyKeys (3, 8, 3)..LATER;
     /// Quorum queues know `overflow` and `expires`.
@@ -123,6 +123,16 @@ features! {
     PermissionsCloseClients (4, 4, 2)..LATER;
     /// The same, in late releases of 4.3.
     PermissionsCloseClientsBackport (4, 3, 9)..(4, 4, 0);
+    /// The key of a topic binding has at most two `#`.
+    FewTopicWildcards (4, 3, 5)..LATER;
+    /// The arguments `x-member-placement-tag` of quorum queues, and `x-stream-initial-offset` of streams.
+    PlacementArguments (4, 4, 0)..LATER;
+    /// A quorum queue obeys the header `x-opt-delivery-time` of a publisher.
+    ScheduledMessages (4, 4, 0)..LATER;
+    /// A Raft group of its own keeps the container ids of AMQP 1.0 that only one connection may have.
+    SoleConnections (4, 4, 0)..LATER;
+    /// The management API shows a change of a stream's replicas within seconds.
+    PromptStreamReplicas (4, 4, 0)..LATER;
 }
 
 impl Feature {

@@ -1,6 +1,6 @@
 //! Owns which series of RabbitMQ can be upgraded to which, and what each needs. Sources:
-//! rabbitmq.com/docs/upgrade, rabbitmq.com/docs/which-erlang, and the release notes of 3.12.0, 4.2.0 and
-//! 4.3.0, read in December 2026.
+//! rabbitmq.com/docs/upgrade, rabbitmq.com/docs/which-erlang, and the release notes of 3.12.0, 4.2.0, 4.3.0
+//! and 4.4.0.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -12,7 +12,7 @@ use std::str::FromStr;
 pub struct Series(pub u16, pub u16);
 
 /// The newest series that rmqtop knows.
-pub const NEWEST: Series = Series(4, 3);
+pub const NEWEST: Series = Series(4, 4);
 
 /// An upgrade to a series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct Upgrade {
     from: &'static [(Series, u16)],
     /// The Erlang releases that it supports.
     pub erlang: &'static str,
-    /// What must be done before it; empty: only what every upgrade needs.
+    /// What must be done before it, also by an upgrade that skips it; empty: only what every upgrade needs.
     pub first: &'static str,
 }
 
@@ -89,10 +89,13 @@ pub static ALL_UPGRADES: &[Upgrade] = &[
         first: "Mnesia is gone, so enable the feature flag khepri_db on 4.2; remove transient queues that are not \
                 exclusive, or permit them (deprecated_features.permit.transient_nonexcl_queues)",
     },
+    Upgrade {
+        to: Series(4, 4),
+        from: &[(Series(4, 3), 0), (Series(4, 2), 0)],
+        erlang: "27 to 29",
+        first: "",
+    },
 ];
-
-/// The upgrades that the first release knew; `way` knows the later ones too.
-pub static UPGRADES: [Upgrade; 7] = *ALL_UPGRADES.first_chunk().expect("rows are only appended");
 
 impl Upgrade {
     /// The lowest release of `series` from which it is supported; `None` if it is not.
@@ -171,6 +174,9 @@ mod tests {
     #[rstest]
     #[case("3.10", "4.3", Some("3.11 3.12 3.13 4.2 4.3"))]
     #[case("4.0.5", "4.3", Some("4.2 4.3"))]
+    #[case("3.10", "4.4", Some("3.11 3.12 3.13 4.2 4.4"))]
+    #[case("4.1", "4.4", Some("4.2 4.4"))]
+    #[case("4.3", "4.4", Some("4.4"))]
     #[case("3.13", "4.1", Some("4.1"))]
     #[case("4.3", "4.3", Some(""))]
     #[case("4.3", "4.2", None)]

@@ -158,7 +158,7 @@ pub fn library(
 }
 
 /// The protocol of a connection, if its messages pass no channel: only a channel counts them. The "channels" of AMQP 1.0
-/// are its sessions.
+/// are its sessions. The STOMP of 4.4 reports one that does not exist, and writes its version as `1-2`, not `1.2`.
 #[doc(hidden)]
 pub fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>) -> Option<Shown> {
     let protocol = protocol?.raw();
@@ -168,7 +168,7 @@ pub fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>) -> Op
     let name = ["MQTT", "STOMP", "stream"]
         .into_iter()
         .find(|name| protocol.contains(name))?;
-    (channels <= Some(0)).then(|| name.into())
+    (channels <= Some(0) || protocol.contains("STOMP 1-")).then(|| name.into())
 }
 
 impl ConnectionRow {
@@ -393,5 +393,17 @@ impl Model {
             }
         })?;
         Some(found.name.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::uncounted_protocol;
+
+    #[test]
+    fn only_the_older_stomp_has_a_channel_that_counts() {
+        let uncounted = |protocol: &str| uncounted_protocol(Some(&protocol.into()), Some(1));
+        assert_eq!(uncounted("STOMP 1.2"), None);
+        assert_eq!(uncounted("STOMP 1-2"), Some("STOMP".into()));
     }
 }

@@ -8,7 +8,7 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use admission::{Admission, Extensions, check_declaration, is_queue_argument};
+pub use admission::{Admission, Extensions, check_declaration, check_topic_key, is_queue_argument};
 pub use export::{Export, excerpt};
 pub use rules::Rejection;
 

@@ -1,5 +1,5 @@
 % Lets the survivors of a cluster on Khepri continue without a majority, from the newest of their logs. They may
-% run, or wait at boot.
+% run, or wait at boot. From 4.4 the same goes for the group of sole connections, for which a boot waits next.
 %
 % Arguments:  the variables `Survivors` and `Lost`
 % Output:     the node whose log counts, and then `ok`
@@ -7,4 +7,8 @@
 
 . lib/raft.erl
 NoneAnswers(Lost),
-io:format("the metadata continues from ~ts~n", [Regroup(rabbitmq_metadata, Survivors)]).
+io:format("the metadata continues from ~ts~n", [Regroup(rabbitmq_metadata, Survivors)]),
+Sole = rabbit_sole_conn_ra,
+Keeping = [N || N <- Survivors, is_binary(rpc:call(N, ra_directory, uid_of, [coordination, Sole], 30000))],
+Keeping =:= [] orelse io:format("the sole connections continue from ~ts~n", [Regroup(Sole, Keeping)]),
+ok.

@@ -14,15 +14,22 @@ Translate = fun(Settings) ->
     cuttlefish_generator:map(cuttlefish_schema:files(lists:sort(Schemas)), Plain)
 end,
 [_ = application:load(rabbit) || _ <- [code:add_pathz(filename:join([Dir, "..", "ebin"])) || Dir <- string:lexemes(Path, ":")]],
-Translated = [Setting || Confs =/= [], Setting <- proplists:get_value(rabbit, Translate(cuttlefish_conf:files(Confs)), [])],
-Advanced = [Setting || {ok, [All]} <- [file:consult(Terms)], Setting <- proplists:get_value(rabbit, All, [])],
+Configured = [App || {ok, [All]} <- [file:consult(Terms)], App <- All] ++ [App || Confs =/= [], App <- Translate(cuttlefish_conf:files(Confs))],
+SettingsOf = fun(Name) -> [Setting || {App, Settings} <- Configured, App =:= Name, Setting <- Settings] end,
 Text = fun
     ({ok, Value}) -> re:replace(io_lib:format("~0tp", [Value]), "<<|>>|[ [:cntrl:]]", "", [global, unicode]);
     (undefined) -> "unset"
 end,
 Sorted = fun(loopback_users, {ok, Users}) -> {ok, lists:sort(Users)}; (_, Value) -> Value end,
-Compare = fun({Key, Old}) ->
-    {Word, New} = case lists:keyfind(Key, 1, Advanced ++ Translated) of
+% Without its limit, a plugin shuts nobody out.
+Compare = fun({{Plugin, Key}, Old}) ->
+    case lists:keyfind(Key, 1, SettingsOf(Plugin)) of
+        {_, Value} when is_integer(Value), {ok, Value} =/= Old ->
+            io:format("changes ~s.~s ~ts ~b~n", [string:prefix(atom_to_list(Plugin), "rabbitmq_"), Key, Text(Old), Value]);
+        _ -> ok
+    end;
+({Key, Old}) ->
+    {Word, New} = case lists:keyfind(Key, 1, SettingsOf(rabbit)) of
         {_, Value} -> {changes, {ok, Value}};
         false -> {resets, application:get_env(rabbit, Key)}
     end,

@@ -8,7 +8,9 @@
 Keys = [loopback_users, auth_backends, auth_mechanisms, proxy_protocol, channel_max, connection_max, frame_max, heartbeat,
     max_message_size, consumer_timeout, permit_deprecated_features, default_queue_type],
 Given = [Name || {ok, Lists} <- [init:get_argument(rabbit)], [Name | _] <- Lists],
-Running = [{Key, application:get_env(rabbit, Key)} || Key <- Keys, not lists:member(atom_to_list(Key), Given)],
+Running = [{Key, application:get_env(rabbit, Key)} || Key <- Keys, not lists:member(atom_to_list(Key), Given)]
+    ++ [{{Plugin, max_connections}, application:get_env(Plugin, max_connections)}
+        || Plugin <- [rabbitmq_mqtt, rabbitmq_stomp, rabbitmq_stream], lists:keymember(Plugin, 1, application:which_applications())],
 {ok, Folders} = application:get_env(rabbit, plugins_dir),
 {ok, File} = application:get_env(rabbit, enabled_plugins_file),
 Enabled = rabbit_plugins:dependencies(false, rabbit_plugins:read_enabled(File), rabbit_plugins:list(Folders)),

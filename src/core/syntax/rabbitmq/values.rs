@@ -13,10 +13,8 @@ pub struct UnknownKey {
     pub meant: Option<&'static str>,
 }
 
-/// `None` also for a key that may belong to another vendor's plugin, which would begin with a name of its own.
-pub fn unknown(key: &str) -> Option<UnknownKey> {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-    let fits = |known: &str| {
+fn is_known(key: &str) -> bool {
+    KEYS.lines().any(|known| {
         let mut parts = key.split('.');
         let mut wanted = known.split('.');
         wanted.all(|wanted| {
@@ -24,8 +22,13 @@ pub fn unknown(key: &str) -> Option<UnknownKey> {
                 .next()
                 .is_some_and(|part| wanted == "*" || wanted == part)
         }) && parts.next().is_none()
-    };
-    if !key.chars().all(is_plain) || KEYS.lines().any(fits) {
+    })
+}
+
+/// `None` also for a key that may belong to another vendor's plugin, which would begin with a name of its own.
+pub fn unknown(key: &str) -> Option<UnknownKey> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    if !key.chars().all(is_plain) || is_known(key) {
         return None;
     }
     let meant = KEYS.lines().find(|known| {
@@ -61,7 +64,12 @@ pub fn overfills_segment(setting: &Setting<'_>) -> bool {
 
 /// Why RabbitMQ does not start with this setting.
 pub fn objection(setting: &Setting<'_>) -> Option<String> {
-    misspelt(setting.key).or_else(|| Some(format!("`{}` takes {}", setting.key, wanted(setting)?)))
+    if !is_known(setting.key)
+        && let Some(words) = misspelt(setting.key)
+    {
+        return Some(words);
+    }
+    Some(format!("`{}` takes {}", setting.key, wanted(setting)?))
 }
 
 /// Compares the key up to its first unknown part.
@@ -129,4 +137,18 @@ fn wanted(setting: &Setting<'_>) -> Option<&'static str> {
         _ => return None,
     };
     (!fits).then_some(wanted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{KEYS, objection};
+    use crate::syntax::rabbitmq::{HIDDEN, read};
+
+    #[test]
+    fn no_key_of_any_release_is_taken_for_a_typing_error() {
+        for key in KEYS.lines() {
+            let line = format!("{} = {HIDDEN}", key.replace('*', "a"));
+            assert_eq!(objection(&read(&line).settings[0]), None);
+        }
+    }
 }

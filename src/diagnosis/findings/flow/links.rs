@@ -18,7 +18,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
     reads: &[SourceKind::Links],
     Q15 [Late] {
         title: "a shovel or federation link is down",
-        impact: "No messages cross it; they wait at its source, if a queue holds them there",
+        impact: "No messages cross it; a queue at its source keeps them, up to its delivery limit",
         needs: "The plugin rabbitmq_shovel_management or rabbitmq_federation_management. Detecting a \
             shovel that has vanished needs the tag `policymaker`.",
         next: "Fix what the error points to: the address, login or queue at the other end. A link retries \

@@ -2,6 +2,7 @@
 //! time, and the dead-letter history. Pure.
 
 use super::short_strings::StandIns;
+use crate::model::fate::migration::HOLDING;
 use crate::model::fate::room::Size;
 use crate::model::message::Death;
 use crate::model::name::{MessageDigest, QueueName};
@@ -17,6 +18,8 @@ const SPENT: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
 /// them to count failures.
 const DEATH: &str = "x-death";
 const DEATHS: [&str; 2] = ["x-first-death-", "x-last-death-"];
+const DELIVERY_TIME: &str = "x-opt-delivery-time";
+const PARKED_DELIVERY_TIME: &str = "x-rmqtop-delivery-time";
 
 /// Removes the properties that would take effect again. A broker refuses any user name other than
 /// the publisher's, `user`; with `None` the name is always removed.
@@ -27,6 +30,27 @@ pub(super) fn unspent(properties: &BasicProperties, user: Option<&str>) -> Basic
         kept = all_but(&kept, "user_id");
     }
     kept
+}
+
+/// Keeps a holding queue, which is a quorum queue, from delaying a message: there it has its delivery time under
+/// another name.
+pub(super) fn scheduled_for(queue: &QueueName, properties: BasicProperties) -> BasicProperties {
+    let (old, new) = if queue.0.raw().starts_with(HOLDING) {
+        (DELIVERY_TIME, PARKED_DELIVERY_TIME)
+    } else {
+        (PARKED_DELIVERY_TIME, DELIVERY_TIME)
+    };
+    let headers = properties.headers().as_ref();
+    let Some(time) = headers
+        .and_then(|headers| headers.inner().get(old))
+        .cloned()
+    else {
+        return properties;
+    };
+    let others = without(&properties, |name| name == old);
+    let mut headers = others.headers().clone().unwrap_or_default();
+    headers.insert(new.into(), time);
+    others.with_headers(headers)
 }
 
 /// The digest of all that stays the same when a message is put back.

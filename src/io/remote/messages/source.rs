@@ -135,6 +135,8 @@ impl Source {
                      the write permission for amq.default: {error}"
                 ))
             })?;
+        }
+        if taking.delivery_limit.or(taking.failure_limit).is_some() {
             copier = Some(connection.create_channel().await?);
         }
         let queue = ShortString::from(queue.0.raw());

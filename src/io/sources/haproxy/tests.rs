@@ -271,7 +271,7 @@ async fn a_password_in_the_url_is_not_shown() {
 
 #[rstest::rstest]
 fn recorded_statistics_show_which_servers_get_clients(
-    #[values("3.10", "4.0", "4.3")] release: &str,
+    #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
     #[values("healthy", "app_stopped", "drained", "host_dead")] situation: &str,
     #[values("lb1", "lb2")] balancer: &str,
 ) {

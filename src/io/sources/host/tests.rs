@@ -159,7 +159,9 @@ async fn host_without_ssh_is_reported_as_not_configured() {
 
 #[rstest::rstest]
 #[tokio::test]
-async fn parses_service_states_of_recorded_hosts(#[values("3.10", "4.0", "4.3")] release: &str) {
+async fn parses_service_states_of_recorded_hosts(
+    #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
+) {
     let of = |situation: &str, file: &str| fixture(release, situation, file).unwrap();
     for (situation, node) in [
         ("healthy", "node1"),

@@ -30,7 +30,7 @@ const RUNNING: Option<bool> = Some(true);
 
 #[rstest]
 fn every_node_of_a_healthy_cluster_sees_three_running_nodes(
-    #[values("3.10", "4.0", "4.3")] release: &str,
+    #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
 ) {
     for node in 1..=3 {
         let report = view(release, "healthy", node).unwrap();
@@ -58,7 +58,7 @@ fn every_node_of_a_healthy_cluster_sees_three_running_nodes(
 
 #[rstest]
 fn a_missing_node_has_no_statistics_and_does_not_answer(
-    #[values("3.10", "4.0", "4.3")] release: &str,
+    #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
     #[values("app_stopped", "host_dead")] situation: &str,
 ) {
     assert!(view(release, situation, 3).is_none());
@@ -99,7 +99,7 @@ fn a_drained_node_runs_but_its_listeners_are_closed(
 
 #[rstest]
 fn queues_list_their_members_and_online_replicas(
-    #[values("3.10", "4.0", "4.3")] release: &str,
+    #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
     #[values("healthy", "app_stopped", "host_dead")] situation: &str,
 ) {
     let page = rows::queues(
@@ -125,7 +125,7 @@ fn queues_list_their_members_and_online_replicas(
 }
 
 #[rstest]
-fn parses_every_field_of_a_policy(#[values("3.10", "4.0", "4.3")] release: &str) {
+fn parses_every_field_of_a_policy(#[values("3.10", "4.0", "4.3", "4.4")] release: &str) {
     let policies = rows::policies(&known(release, "healthy", "policies.json")).unwrap();
     assert_eq!(policies.len(), 1);
     assert_eq!(policies[0].pattern.raw(), "^orders\\.");
@@ -138,6 +138,7 @@ fn parses_every_field_of_a_policy(#[values("3.10", "4.0", "4.3")] release: &str)
 #[case("3.10", None)]
 #[case("4.0", Some(false))]
 #[case("4.3", Some(true))]
+#[case("4.4", Some(true))]
 fn feature_flag_identifies_the_metadata_store(
     #[case] release: &str,
     #[case] enabled: Option<bool>,
@@ -147,32 +148,39 @@ fn feature_flag_identifies_the_metadata_store(
 }
 
 #[rstest]
-fn node_is_quorum_critical_when_a_member_is_down(#[values("3.10", "4.0", "4.3")] release: &str) {
+fn node_is_quorum_critical_when_a_member_is_down(
+    #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
+) {
     let healthy = known(release, "healthy", "node1.quorum.json");
     assert_eq!(rows::says_ok(&healthy), Ok(()));
     let critical = known(release, "app_stopped", "node1.quorum.json");
     let members = rows::quorum_critical(&critical).unwrap();
     let mut expected = vec!["orders.new in vhost /"];
-    if release == "4.3" {
+    if release >= "4.3" {
         expected.push("rabbitmq_metadata");
     }
-    let names: Vec<String> = members.iter().map(ToString::to_string).collect();
+    let mut names: Vec<String> = members.iter().map(ToString::to_string).collect();
+    names.sort();
     assert_eq!(names, expected);
 }
 
 #[rstest]
-fn parses_message_totals_and_listeners(#[values("3.10", "4.0", "4.3")] release: &str) {
+fn parses_message_totals_and_listeners(#[values("3.10", "4.0", "4.3", "4.4")] release: &str) {
     let recorded = known(release, "healthy", "overview.json");
+    let mut overview: serde_json::Value = serde_json::from_str(&recorded.body).unwrap();
+    overview.as_object_mut().unwrap().remove("node");
+    let nameless = Answer {
+        body: overview.to_string(),
+        ..recorded
+    };
     assert!(
-        rows::totals(&recorded).is_err(),
+        rows::totals(&nameless).is_err(),
         "it names no node, so the figures cannot be assigned to one"
     );
-    // Recorded without the name of the answering node, which is now requested.
+    overview["node"] = "rabbit@rabbit-node1".into();
     let named = Answer {
-        body: recorded
-            .body
-            .replacen('{', r#"{"node":"rabbit@rabbit-node1","#, 1),
-        ..recorded
+        body: overview.to_string(),
+        ..nameless
     };
     let totals = rows::totals(&named).unwrap();
     assert_eq!(totals.messages, Some(1));

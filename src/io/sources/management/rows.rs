@@ -206,7 +206,8 @@ pub(super) fn listeners(raw: Raw<'_>) -> Vec<Listener> {
             Some(Listener {
                 node: wire::node(listener.node)?,
                 protocol: wire::text(listener.protocol)?,
-                port: port(listener.port)?,
+                // A Unix socket has the port 0.
+                port: port(listener.port).filter(|port| *port > 0)?,
                 bound: wire::text(listener.ip_address)
                     .and_then(|it| it.raw().parse().ok())
                     .filter(|it: &std::net::IpAddr| !it.is_unspecified()),

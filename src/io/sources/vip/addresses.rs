@@ -240,7 +240,7 @@ mod tests {
 
     #[rstest::rstest]
     fn recorded_failover_removes_and_restores_the_vip(
-        #[values("3.10", "4.0", "4.3")] release: &str,
+        #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
     ) {
         let vip: IpAddr = "192.168.0.200".parse().unwrap();
         let of = |file| fixture(release, "healthy", file).unwrap();

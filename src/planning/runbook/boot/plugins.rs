@@ -13,20 +13,39 @@ const FOR_OPERATORS: [&str; 5] = [
     "rabbitmq_tracing",
 ];
 
-pub(super) fn effects(boots: &[Boot], model: &Model, now: Moment) -> Vec<Effect> {
+/// The plugins that all running members have, as far as they say; `None` if no member runs.
+fn usual_plugins(model: &Model, now: Moment) -> Option<Result<BTreeSet<&Shown>, String>> {
     let mut usual: Option<BTreeSet<&Shown>> = None;
+    let mut failure = None;
     for (host, _) in running_members(model, now) {
-        if let Ok(report) = Model::report(&model.boots, &host.name, SourceKind::Boot, now) {
-            let shared = usual.get_or_insert_with(|| report.plugins.iter().collect());
-            shared.retain(|plugin| report.plugins.contains(*plugin));
+        match Model::report(&model.boots, &host.name, SourceKind::Boot, now) {
+            Ok(report) => {
+                let shared = usual.get_or_insert_with(|| report.plugins.iter().collect());
+                shared.retain(|plugin| report.plugins.contains(*plugin));
+            }
+            Err(why) => failure = Some(why),
         }
     }
+    usual.map(Ok).or(failure.map(Err))
+}
+
+pub(super) fn effects(boots: &[Boot], model: &Model, now: Moment) -> Vec<Effect> {
     let mut effects = Vec::new();
+    let Some(usual) = usual_plugins(model, now) else {
+        return effects;
+    };
     for boot in boots.iter().filter(|boot| boot.is_arrival) {
-        let Ok(report) = boot.report(model, now) else {
-            continue;
+        let (mut missing, report) = match (usual.clone(), boot.report(model, now)) {
+            (Ok(usual), Ok(report)) => (usual, report),
+            (Err(why), _) | (_, Err(why)) => {
+                let words = format!(
+                    "clients fail on {} if it lacks a plugin of the other members, which is not known: {why}",
+                    boot.node
+                );
+                effects.push(Effect::interruption(words).of_kind(Kind::Outage));
+                continue;
+            }
         };
-        let mut missing = usual.clone().unwrap_or_default();
         // `rabbitmq_shovel_management` brings `rabbitmq_shovel` with it.
         let has = |plugin: &Shown| {
             report

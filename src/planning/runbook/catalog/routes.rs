@@ -15,11 +15,13 @@ mod topic_permissions;
 pub(crate) use publish::{ROUTE, envelope};
 
 use super::queue::policy::changing;
+use crate::model::definitions::check_topic_key;
 use crate::model::fate::route_change::{Alteration, Edit};
 use crate::model::fate::route_trace::{exchange_called, no_exchange};
 use crate::model::fate::topology::Topology;
 use crate::model::pairs;
 use crate::model::policy::given_name;
+use crate::model::releases::Feature;
 use crate::model::vhost::{ExchangeRow, VhostReport};
 use crate::runbook::hint::{Completion, Hint, Typing};
 use crate::runbook::loss::Consent;
@@ -224,11 +226,37 @@ impl<'a> Site<'a> {
         removals: Vec<Step>,
         consent: Consent,
     ) -> Result<Draft, Refused> {
+        self.refuse_wildcards(edits)?;
         let creation = Creation::new(self.target, &self.vhost, edits);
         let mut outlook = self.outlook(Alteration::Edits(edits));
         outlook.add(creation.gaps);
         let steps = numbered([removals, creation.steps].concat());
         outlook.plan(self.target, &mut self.checks, effects, steps, consent)
+    }
+
+    /// The broker would refuse such a binding only after the earlier steps.
+    fn refuse_wildcards(&mut self, edits: &[Edit]) -> Result<(), Refused> {
+        let version = self.target.model.capability(self.target.now).version;
+        if !version.is_some_and(|version| version.has(Feature::FewTopicWildcards)) {
+            return Ok(());
+        }
+        let mut exchanges: Vec<&ExchangeRow> = self.report.exchanges.iter().collect();
+        for edit in edits {
+            if let Edit::DeclareExchange(exchange) = edit {
+                exchanges.push(exchange);
+            } else if let Edit::Bind(binding) = edit
+                && let Err(rejection) = check_topic_key(&binding.key)
+                && exchanges
+                    .iter()
+                    .any(|exchange| exchange.name == binding.source && exchange.kind == "topic")
+            {
+                return self.checks.refuse(
+                    rejection.to_string(),
+                    "use several bindings, or * for single words",
+                );
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn outlook(&self, alteration: Alteration<'_>) -> Outlook {

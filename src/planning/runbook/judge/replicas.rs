@@ -67,6 +67,34 @@ pub(crate) fn replaced(report: &ReplicaReport, node: &NodeName) -> Judgement {
     })
 }
 
+/// Whether the management API has `node` as a member of those of the queues that still exist. Unlike `replaced`, this
+/// does not depend on what the scripts know of the broker's internals.
+pub(crate) fn listed(
+    model: &Model,
+    node: &NodeName,
+    queues: &[QueueId],
+    now: Moment,
+) -> Result<Judgement, String> {
+    let (page, gap) = model.listed_queues(now)?;
+    let mut short = Vec::new();
+    for id @ (vhost, name) in queues {
+        let mut rows = page.rows.iter();
+        match (
+            rows.find(|row| row.name == *name && row.vhost == *vhost),
+            &gap,
+        ) {
+            (Some(row), _) if !row.members.contains(node) => short.push(id),
+            (None, Some(gap)) => return Err(gap.clone()),
+            (Some(_), _) | (None, None) => {}
+        }
+    }
+    Ok(match names(short) {
+        Some(short) => no(format!("{node} is no member of {short}"))
+            .instead(Runbook::QuorumGrow.on(node).run(&model.aim)),
+        None => yes(format!("the management API lists the replicas on {node}")),
+    })
+}
+
 pub(crate) fn folder<'a>(
     model: &'a Model,
     node: &NodeName,

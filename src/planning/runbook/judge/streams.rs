@@ -1,6 +1,7 @@
 //! Judges the replicas of streams and the members of their coordinator, by a node's own report.
 
 use crate::invocation::Growth;
+use crate::model::broker::QueuePage;
 use crate::model::streams::StreamReport;
 use crate::runbook::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -113,5 +114,42 @@ pub(crate) fn shrunk(report: &StreamReport, node: &NodeName) -> Judgement {
         yes(format!("no replicated stream has a replica on {node}"))
     } else {
         no(format!("{node} still has replicas of {}", some(left)))
+    }
+}
+
+/// The same by the management API, which does not depend on what the scripts know of the broker's internals.
+pub(crate) fn listed(page: &QueuePage, node: &NodeName, grown: Option<Growth>) -> Judgement {
+    let mut unchanged = Vec::new();
+    for row in page
+        .rows
+        .iter()
+        .filter(|row| row.is_stream() && !row.is_settling)
+    {
+        let is_due = match grown {
+            Some(which) => !row.members.is_empty() && which.lacks(&row.members, node),
+            None => row.members.len() > 1 && row.members.contains(node),
+        };
+        if is_due {
+            unchanged.push(&row.name);
+        }
+    }
+    if unchanged.is_empty() {
+        return yes("the management API agrees");
+    }
+    let names = some(unchanged);
+    no(format!(
+        "the management API still lists the former replicas of {names}"
+    ))
+}
+
+pub(crate) fn serves_sole_connections(report: &StreamReport) -> Judgement {
+    let Some(groups) = &report.groups else {
+        return unknown("the report does not list the Raft groups");
+    };
+    let mut groups = groups.iter();
+    match groups.find(|(name, _)| name.raw() == "rabbit_sole_conn_ra") {
+        None => moot("no client has asked for a sole connection"),
+        Some((_, group)) if group.voters.is_some() => yes("sole connections are served"),
+        Some(_) => no("the Raft group for sole connections has no leader"),
     }
 }

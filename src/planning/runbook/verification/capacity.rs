@@ -18,22 +18,26 @@ pub fn weigh(draft: &mut Draft, survey: &PortSurvey, model: &Model, now: Moment)
     let others = members.len() as u64 - 1;
     let share = model.connection_count(now).map(|all| all.div_ceil(others));
     for (host, node) in members {
-        let limit = survey
-            .reports
-            .get(&host.name)
-            .and_then(|report| report.most_connections);
-        let takes_over = out.iter().any(|other| other != node);
-        if let Some(most) = limit
-            && takes_over
-            && share.is_none_or(|share| share >= most)
-        {
-            let share = share.map_or_else(|| "more".to_owned(), |share| format!("about {share}"));
-            let words = format!(
-                "{node} refuses clients beyond its connection_max of {most}, and may get {share}"
-            );
-            let effect = Effect::interruption(words).of_kind(Kind::Outage);
-            draft.effects.push(effect.transient());
+        if share == Some(0) || out.iter().all(|other| other == node) {
+            continue;
         }
+        let report = survey.reports.get(&host.name);
+        let limit = report.and_then(|report| report.most_connections);
+        let words = match (limit, survey.unread_hosts.get(&host.name)) {
+            (Some(most), _) if share.is_none_or(|share| share >= most) => {
+                let share =
+                    share.map_or_else(|| "more".to_owned(), |share| format!("about {share}"));
+                format!(
+                    "{node} refuses clients beyond its connection_max of {most}, and may get {share}"
+                )
+            }
+            (_, Some(why)) => {
+                format!("{node} may refuse more clients: its connection_max is not known: {why}")
+            }
+            (_, None) => continue,
+        };
+        let effect = Effect::interruption(words).of_kind(Kind::Outage);
+        draft.effects.push(effect.transient());
     }
 }
 

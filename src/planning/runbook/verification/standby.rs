@@ -19,6 +19,8 @@ enum Prospect {
     ShutFromHere,
     /// Unlike the holder's, its firewall has a rule against packets for the VIP.
     Filtered,
+    /// Why its firewall or its keepalived.conf is not known.
+    Unread(String),
     Untried,
 }
 
@@ -78,12 +80,19 @@ impl<'a> Handover<'a> {
         }
     }
 
-    fn is_filtered(&self, holder: Option<&HostName>) -> bool {
+    /// What the standby's own files and firewall say about packets for the VIP, which no greeting shows.
+    fn doubt(&self, holder: Option<&HostName>) -> Option<Prospect> {
+        if let Some(why) = self.survey.unread_hosts.get(self.standby) {
+            return Some(Prospect::Unread(why.to_string()));
+        }
+        if let Some(failure) = self.model.config_failure(self.standby) {
+            return Some(Prospect::Unread(failure.to_string()));
+        }
         let filters = |host: &HostName| {
             let report = self.survey.reports.get(host);
             report.is_some_and(|report| report.filtered.contains(&self.vip))
         };
-        filters(self.standby) && !holder.is_some_and(filters)
+        (filters(self.standby) && !holder.is_some_and(filters)).then_some(Prospect::Filtered)
     }
 
     /// `at_vip` is the port's reply now. The holder's own address shows what can be expected of the standby's.
@@ -191,6 +200,10 @@ impl Outlook<'_> {
                 "with the VIP on {standby}, clients may be shut out of {ports}: unlike the holder's, its firewall \
                  has a rule against packets for the VIP"
             ),
+            Prospect::Unread(why) => format!(
+                "with the VIP on {standby}, clients may be shut out of {ports}: whether it drops packets for the VIP \
+                 is not known: {why}"
+            ),
             Prospect::Untried => {
                 format!("{standby} cannot be tried before it has the VIP: {ports}")
             }
@@ -199,9 +212,10 @@ impl Outlook<'_> {
 
     fn effect(&self) -> Effect {
         match self.prospect {
-            Prospect::Shut(_) | Prospect::ShutFromHere | Prospect::Filtered => {
-                Effect::interruption(self.describe()).of_kind(Kind::Outage)
-            }
+            Prospect::Shut(_)
+            | Prospect::ShutFromHere
+            | Prospect::Filtered
+            | Prospect::Unread(_) => Effect::interruption(self.describe()).of_kind(Kind::Outage),
             Prospect::Untried => Effect::background(self.describe()),
         }
     }
@@ -232,9 +246,8 @@ fn outlooks<'a>(
                 model,
             };
             let mut prospect = handover.prospect(at_vip, holders.first());
-            if handover.is_filtered(holders.first()) && !matches!(prospect, Some(Prospect::Shut(_)))
-            {
-                prospect = Some(Prospect::Filtered);
+            if !matches!(prospect, Some(Prospect::Shut(_))) {
+                prospect = handover.doubt(holders.first()).or(prospect);
             }
             let Some(prospect) = prospect else {
                 continue;

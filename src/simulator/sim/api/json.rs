@@ -104,12 +104,16 @@ fn of_release(release: Release) -> Value {
         "cluster_tags": {}, "node_tags": {}, "default_queue_type": "classic",
         "is_op_policy_updating_enabled": true,
     });
-    if release == Release::R43 {
+    if release >= Release::R43 {
         let more = json!({
             "crypto_lib_version": "OpenSSL 3.6.5 29 Sep 2026",
             "require_definition_json_extension": false,
         });
         merge(&mut keys, more);
+    }
+    if release >= Release::R44 {
+        let definitions = json!({ "require_definition_json_extension": false });
+        merge(&mut keys, json!({ "definitions": definitions }));
     }
     keys
 }
@@ -245,7 +249,7 @@ fn figures(world: &World, at: usize, broker: &Broker) -> Value {
             { "name": "rabbitmq_management", "description": "RabbitMQ Management Console", "version": world.version_on(at) },
         ],
     });
-    if release == Release::R43 {
+    if release >= Release::R43 {
         merge(
             &mut row,
             json!({ "rabbitmq_version": world.version_on(at) }),
@@ -283,7 +287,7 @@ pub(super) fn flags(world: &World) -> Value {
             "name": name, "desc": "", "doc_url": "", "state": state, "stability": stability,
             "provided_by": "rabbit"
         });
-        if release == Release::R43 {
+        if release >= Release::R43 {
             let more = json!({
                 "callbacks": [], "require_level": "soft", "experiment_level": "supported"
             });
@@ -300,6 +304,10 @@ pub(super) fn flags(world: &World) -> Value {
         Release::R310 => {}
         Release::R40 => all.push(flag("khepri_db", "disabled", "experimental")),
         Release::R43 => all.push(flag("khepri_db", "enabled", "required")),
+        Release::R44 => all.extend([
+            flag("khepri_db", "enabled", "required"),
+            flag("rabbitmq_4.4.0", "enabled", "stable"),
+        ]),
     }
     Value::Array(all)
 }

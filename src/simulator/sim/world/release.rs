@@ -7,6 +7,8 @@
     Copy,
     PartialEq,
     Eq,
+    PartialOrd,
+    Ord,
     strum::Display,
     strum::EnumIter,
     strum::EnumString,
@@ -22,6 +24,9 @@ pub enum Release {
     /// 4.3.6 on Khepri.
     #[strum(serialize = "4.3")]
     R43,
+    /// 4.4.2.
+    #[strum(serialize = "4.4")]
+    R44,
 }
 
 impl Release {
@@ -31,6 +36,7 @@ impl Release {
             Self::R310 => "3.10.8",
             Self::R40 => "4.0.5",
             Self::R43 => "4.3.6",
+            Self::R44 => "4.4.2",
         }
     }
 
@@ -39,7 +45,7 @@ impl Release {
         match self {
             Self::R310 => "25.2.3",
             Self::R40 => "27.3.4.1",
-            Self::R43 => "29.1.1",
+            Self::R43 | Self::R44 => "29.1.1",
         }
     }
 
@@ -52,7 +58,7 @@ impl Release {
             Self::R40 => {
                 "Erlang/OTP 27 [erts-15.2.7] [source] [64-bit] [smp:2:2] [ds:2:2:10] [async-threads:1] [jit:ns]"
             }
-            Self::R43 => {
+            Self::R43 | Self::R44 => {
                 "Erlang/OTP 29 [erts-17.1] [source] [64-bit] [smp:2:2] [ds:2:2:10] [async-threads:1] [jit:ns]"
             }
         }
@@ -60,7 +66,7 @@ impl Release {
 
     /// Whether its metadata store is Khepri.
     pub fn is_khepri(self) -> bool {
-        self == Self::R43
+        self >= Self::R43
     }
 
     /// Whether classic queues can have mirrors.
@@ -80,6 +86,6 @@ impl Release {
 
     /// Whether a list without statistics says what a queue's policy sets.
     pub fn always_shows_definitions(self) -> bool {
-        self == Self::R43
+        self >= Self::R43
     }
 }

@@ -4,6 +4,7 @@ use super::{HeaderMismatch, destination, dropped, idle_limit, of_servers};
 use crate::model::Model;
 use crate::model::format::age;
 use crate::model::name::HostName;
+use crate::model::observation::SourceFailure;
 use crate::model::source::config_files::{ConfigFile, ConfigKind};
 use crate::model::text::Shown;
 use crate::syntax::haproxy::Line;
@@ -50,6 +51,11 @@ fn server<'a>(proxy: &Proxy<'a>, line: &'a Line) -> Option<Server> {
 }
 
 impl Model {
+    /// Why the last reading of the host's files has failed.
+    pub fn config_failure(&self, host: &HostName) -> Option<&SourceFailure> {
+        self.config_files.get(host)?.failure()
+    }
+
     /// The faults that the file is known to have; `None` unless it is known to have changed since it was read.
     pub fn pending_faults(
         &self,

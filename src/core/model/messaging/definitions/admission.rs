@@ -203,6 +203,8 @@ impl<'a> Admission<'a> {
                 &["quorum"]
             }
             "stream-filter-size-bytes" if is_revised => &["stream"],
+            "member-placement-tag" if self.has(Feature::PlacementArguments) => &["quorum"],
+            "stream-initial-offset" if self.has(Feature::PlacementArguments) => &["stream"],
             _ => return None,
         })
     }
@@ -276,6 +278,9 @@ impl<'a> Admission<'a> {
                 Rule::OneOf(&["all", "any", "all-with-x", "any-with-x"])
                     .optional(&row["arguments"], "x-match")
             }
+            ("amq.topic", _) | (_, Some("topic")) if self.has(Feature::FewTopicWildcards) => {
+                check_topic_key(binding.text("routing_key"))
+            }
             (_, Some("x-consistent-hash")) => {
                 let weight = binding.text("routing_key").parse::<u64>();
                 ensure(weight.is_ok_and(|it| it > 0), || {
@@ -316,6 +321,7 @@ impl<'a> Admission<'a> {
             | "ha-mode"
             | "ha-params"
             | "ha-sync-mode" => self.has(Feature::WiderOperatorPolicies),
+            "member-placement-tag" => self.has(Feature::PlacementArguments),
             _ => key.starts_with("delayed-retry-"),
         }
     }
@@ -363,4 +369,12 @@ impl<'a> Admission<'a> {
         });
         rule.map_or(Ok(()), |it| it.required(definition, name))
     }
+}
+
+/// # Errors
+///
+/// If releases with `Feature::FewTopicWildcards` refuse a topic binding with this key.
+pub fn check_topic_key(key: &str) -> Result<(), Rejection> {
+    let wildcards = key.split('.').filter(|word| *word == "#").count();
+    ensure(wildcards <= 2, || Rejection::Wildcards(key.into()))
 }

@@ -26,6 +26,8 @@ pub enum Rejection {
     Deprecated(&'static str),
     #[error("its vhost would have {0} queues, and max-queues is {1}")]
     QueueLimit(usize, usize),
+    #[error("the key {0} has more than two #")]
+    Wildcards(Shown),
 }
 
 /// What a field must hold.
@@ -134,11 +136,13 @@ impl Rule {
             | "max-in-memory-bytes"
             | "consumer-timeout"
             | "consumer-disconnected-timeout"
+            | "stream-initial-offset"
             | "initial-cluster-size" => COUNT,
             "expires" | "quorum-initial-group-size" | "ha-sync-batch-size" => POSITIVE,
             "alternate-exchange"
             | "dead-letter-exchange"
             | "dead-letter-routing-key"
+            | "member-placement-tag"
             | "federation-upstream"
             | "federation-upstream-set" => Text,
             "federation-upstream-pattern" => Self::Regex,

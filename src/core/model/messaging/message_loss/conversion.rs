@@ -356,7 +356,7 @@ pub(super) fn unmovable(
         ),
         (
             is_quorum && queue.contents().withheld() > Some(0),
-            "it holds back dead letters or retries, which no client can fetch: wait until all its \
+            "it holds back dead letters or delayed messages, which no client can fetch: wait until all its \
                  messages are ready",
         ),
     ]

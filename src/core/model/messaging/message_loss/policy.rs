@@ -35,6 +35,8 @@ pub struct PolicyOutcome {
     pub rests_on_statistics: bool,
     /// For each key of the policy, the queues whose own argument stays in force instead.
     pub overridden: BTreeMap<String, Vec<QueueName>>,
+    /// The queues that begin to refuse messages when they are full, or are full sooner.
+    pub refusing: BTreeSet<QueueName>,
 }
 
 impl PolicyOutcome {
@@ -131,6 +133,9 @@ impl PolicyChange<'_> {
                 continue;
             };
             result.rests_on_statistics |= rests_on_statistics(&was.settings, &is.settings);
+            if refuses_more(&was.settings, &is.settings) {
+                result.refusing.insert(is.name().clone());
+            }
             apply(&mut forecast, was, is);
             result.add(forecast.outcome.0.drain(..), own, was, is);
         }
@@ -347,6 +352,14 @@ fn spare_waiting(share: Share, was: &Settings, is: &Settings) -> Share {
         ),
         ..share
     }
+}
+
+fn refuses_more(old: &Settings, new: &Settings) -> bool {
+    let is_lowered =
+        is_lower(old.max_length, new.max_length) || is_lower(old.max_bytes, new.max_bytes);
+    new.is_bounded()
+        && new.overflow != Overflow::DropHead
+        && (is_lowered || old.overflow == Overflow::DropHead)
 }
 
 /// Whether a first TTL is all that makes a queue give up messages.

@@ -84,7 +84,7 @@ impl Contents {
     }
 
     /// The messages that a quorum queue holds back: dead letters that no queue has confirmed yet, and
-    /// messages that wait for a retry.
+    /// delayed messages.
     pub fn withheld(self) -> Option<u64> {
         let known = self.0.ready?.saturating_add(self.0.unacknowledged?);
         Some(self.0.messages?.saturating_sub(known))

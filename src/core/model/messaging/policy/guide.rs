@@ -96,6 +96,7 @@ pub static GUIDES: &[Guide] = &[
     guide("queue-mode", Choice, "keeps messages on disk", "lazy moves messages to disk early, to save memory. It has no effect from 3.12."),
     guide("queue-version", Count(1), "storage format", "1 or 2; from 4.0 there is only 2. A queue is unavailable while it is converted."),
     guide("target-group-size", Count(1), "replicas to grow to", "The number of replicas, if continuous membership reconciliation is enabled."),
+    guide("member-placement-tag", Name, "node tag to spread replicas by", "New quorum queues get replicas on nodes with different values of this tag. Existing ones stay where they are."),
     guide("delayed-retry-type", Suggested(&["disabled", "all", "failed", "returned"]), "which redeliveries wait", "disabled: none. all: every one. failed: those that raise the delivery count. returned: the others."),
     guide("delayed-retry-min", Milliseconds, "shortest wait for a retry", "The wait grows with each failed delivery."),
     guide("delayed-retry-max", Milliseconds, "longest wait for a retry", "The wait grows no further than this."),

@@ -161,6 +161,7 @@ pub static KEYS: &[Key] = &[
     key("max-in-memory-length", QUORUM, Takes::Number),
     key("max-length", BOTH, Takes::Number),
     key("max-length-bytes", ALL, Takes::Number),
+    key("member-placement-tag", QUORUM, Takes::Text).since(4, 4),
     key("message-ttl", BOTH, Takes::Number),
     key(
         "overflow",

@@ -121,7 +121,8 @@ impl Reason {
             Self::Password(user?)
         } else if let Some(name) = line.strip_prefix("vhost ") {
             Self::NoVhost(VhostName::new(name.strip_suffix(" not found")?))
-        } else if has("node connection limit") {
+        } else if has("node connection limit (") {
+            // MQTT and STOMP write their own limits without brackets. Those shut out no other client.
             Self::NodeConnections(limit()?)
         } else if has("user connection limit") {
             Self::Connections(LimitOwner::User(user?), limit()?)

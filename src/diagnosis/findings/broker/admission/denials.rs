@@ -395,7 +395,7 @@ fn of_full_node(model: &Model, host: &HostEntry, node: &NodeName, now: Moment) -
     .evidence(holder.as_ref().map(ToString::to_string));
     let next = Step::Manual(advice!(
         "restart the client that leaks connections, or set `connection_max = {}` in \
-         rabbitmq.conf on {}, then {}",
+         rabbitmq.conf on {} (in place of any `max_connections`), then {}",
         limit.saturating_mul(2).max(1000),
         host.name,
         on_member(model, Runbook::RestartNode, node)

@@ -4,11 +4,15 @@ use crate::action::Runbook;
 use crate::findings::draft::Remedy;
 use crate::model::Model;
 use crate::model::client_errors::{ClientError, Reason, between};
+use crate::model::family;
 use crate::model::fate::route_trace::exchange_label;
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
 use crate::model::text::Shown;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The random end of a name that the broker has made up.
+const GENERATED_LENGTH: usize = 22;
 
 const KINDS: [&str; 3] = ["configure", "write", "read"];
 
@@ -35,12 +39,21 @@ fn lacking(words: &str, operation: &str, is_queue: bool) -> &'static [&'static s
     }
 }
 
-/// The broker makes up a new name for each queue that it names itself.
+/// The broker makes up a new name for each queue that it names itself. From 4.4 a client can choose its beginning.
 fn pattern(name: &str) -> String {
-    match exchange_label(name).raw() {
-        name if name.starts_with("amq.gen-") => r"^amq\.gen-".to_owned(),
-        name => format!("^{}$", regex::escape(name).replace(r"\-", "-")),
+    let escape = |text: &str| regex::escape(text).replace(r"\-", "-");
+    let label = exchange_label(name);
+    let name = label.raw();
+    if name.starts_with("amq.gen-") {
+        return r"^amq\.gen-".to_owned();
     }
+    if let Some(prefix) = family::pattern(name).strip_suffix('*')
+        && prefix.ends_with('-')
+        && name.strip_prefix(prefix).map(str::len) == Some(GENERATED_LENGTH)
+    {
+        return format!("^{}", escape(prefix));
+    }
+    format!("^{}$", escape(name))
 }
 
 /// The permissions that a refusal asks for, each with its pattern.

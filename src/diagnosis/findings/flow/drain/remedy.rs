@@ -126,7 +126,10 @@ fn absent(model: &Model, found: &Undrained<'_>, gap: Option<&str>) -> Cause {
         on_queue(Runbook::QueueDelete, queue).run(&model.aim),
         needs_permission(model)
     );
-    let cause = Cause::proved(SourceKind::Flow, "no consumers, and no deliveries so far");
+    let cause = Cause::proved(
+        SourceKind::Flow,
+        "no consumers, and no message finished so far",
+    );
     cause.then(advice!("{start}; if nobody needs its messages, {}", delete))
 }
 

@@ -1,7 +1,9 @@
 //! The exchange, the routing keys and the properties with which each message is published.
 
 use super::super::parking::{Leg, copies, park, unpark};
-use super::super::properties::{copied, has_cc, hidden, original_ttl, reborn, unspent, without};
+use super::super::properties::{
+    copied, has_cc, hidden, original_ttl, reborn, scheduled_for, unspent, without,
+};
 use super::super::publisher::try_publish;
 use super::{Destinations, Parcel, Stay};
 use crate::invocation::messages::Destination;
@@ -46,7 +48,7 @@ impl Destinations<'_> {
         let properties = unspent(&delivery.properties, Some(self.user));
         let audience = match self.to {
             Destination::Queue(to) => {
-                let direct = Parcel::direct(to.clone(), properties);
+                let direct = Parcel::direct(to.clone(), scheduled_for(to, properties));
                 return match self.leg {
                     Some(leg) => self.on_leg(leg, direct, (delivery, history)).await,
                     None => self.moved(from, direct, delivery).await,

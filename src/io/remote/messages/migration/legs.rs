@@ -57,6 +57,7 @@ impl Replacer<'_> {
                 only: Vec::new(),
                 taking: Taking {
                     delivery_limit: queue.delivery_limit.filter(|_| !is_back),
+                    failure_limit: None,
                     is_quorum: is_back || self.live.get(&from).is_some_and(|it| !it.is_classic),
                 },
                 had: count,

@@ -117,12 +117,12 @@ impl Source {
 
     /// Whether this is its last delivery.
     fn is_spent(&self, held: &Held) -> bool {
-        self.taking.delivery_limit.is_some_and(|limit| {
-            header(held, "x-delivery-count")
-                .and_then(|it| it.as_u64())
-                .unwrap_or(0)
-                >= limit
-        })
+        let count = header(held, "x-delivery-count").and_then(|count| count.as_u64());
+        let count = count.unwrap_or(0);
+        self.taking
+            .delivery_limit
+            .is_some_and(|limit| count >= limit)
+            || self.taking.failure_limit.is_some_and(|limit| count > limit)
     }
 
     async fn replace_all(&self, spent: &[&Held]) -> Result<(), Ended> {

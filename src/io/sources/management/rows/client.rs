@@ -150,7 +150,9 @@ mod tests {
     }
 
     #[rstest]
-    fn recorded_connections_have_both_endpoints(#[values("3.10", "4.0", "4.3")] release: &str) {
+    fn recorded_connections_have_both_endpoints(
+        #[values("3.10", "4.0", "4.3", "4.4")] release: &str,
+    ) {
         let body = fixture(release, "healthy", "connections.json").unwrap();
         let page = connections(&answer(&body)).unwrap();
         assert!(!page.rows.is_empty() && page.gap("connections").is_none());

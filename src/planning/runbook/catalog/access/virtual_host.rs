@@ -172,6 +172,9 @@ pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refused> {
     effects.push(Effect::change(
         "its exchanges, bindings, policies, shovels and permissions go too; they are saved first",
     ));
+    effects.push(Effect::change(
+        "any retained MQTT messages, and any in delayed exchanges, are neither counted nor saved",
+    ));
     effects.extend(
         Outlook::new(target, &vhost, Alteration::DeleteVhost)
             .unwrap_or_default()

@@ -155,6 +155,14 @@ pub(in crate::runbook) fn plan(
             ),
         );
     }
+    if at_once.is_none()
+        && let Some(name) = shared_name(target.model, connections)
+    {
+        return checks.refuse(
+            format!("several connections are named {name}, as on a Unix socket, and the broker may close any of them"),
+            "as an administrator, close all connections of its user with --user",
+        );
+    }
     let steps = if let Some(user) = at_once {
         let closed = connections.iter().take(REMEMBERED).cloned();
         let request = ApiCall::CloseUser {
@@ -178,6 +186,14 @@ pub(in crate::runbook) fn plan(
         connections.iter().enumerate().map(one).collect()
     };
     checks.plan(target, effects(&rows), steps)
+}
+
+/// One of `names` that more than one connection has.
+fn shared_name<'n>(model: &Model, names: &'n [Shown]) -> Option<&'n Shown> {
+    let rows = &model.connections.last()?.rows;
+    names
+        .iter()
+        .find(|name| rows.iter().filter(|row| row.name == **name).count() > 1)
 }
 
 /// A connection is listed with the first statistics after it has opened.

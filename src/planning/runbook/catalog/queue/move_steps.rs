@@ -338,6 +338,7 @@ impl<'a> Batch<'a> {
         // Even the test of the permission to publish a copy would be blocked.
         if !self.puts_back() && !unblocked(self.target.model, self.target.now).holds() {
             taken.taking.delivery_limit = None;
+            taken.taking.failure_limit = None;
         }
         let mut outlet = self.outlet.clone();
         if let Outlet::File(file) | Outlet::Copy(file) = &mut outlet {

@@ -262,7 +262,7 @@ fn purge_effects(vhost: &VhostName, rows: &[QueueRow], series: Series) -> Vec<Ef
             count(some, "message")
         ))),
         some => Some(Effect::change(format!(
-            "{some} of them are not ready: they wait to be dead-lettered, or for a retry"
+            "{some} of them are not ready: they are delayed, or wait to be dead-lettered"
         ))),
     });
     lines.extend(shares(rows, purgeable));

@@ -193,6 +193,7 @@ fn call(
             only: Vec::new(),
             taking: Taking {
                 delivery_limit: None,
+                failure_limit: None,
                 is_quorum: false,
             },
             had: 0,

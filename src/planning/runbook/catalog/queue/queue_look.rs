@@ -13,6 +13,7 @@ use crate::invocation::scan::Outlet;
 use crate::model::broker::QueueRow;
 use crate::model::fate::settings::Kind;
 use crate::model::fate::topology::Queue;
+use crate::model::fate::transfer::PAST_LIMIT;
 use crate::model::message::Start;
 use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
@@ -176,6 +177,7 @@ fn effects(queue: &Queue) -> Vec<Effect> {
         .into_iter()
         .chain(swapped)
         .chain([expired])
+        .chain(queue.settings.failure_limit().map(|_| PAST_LIMIT))
         .map(Effect::background);
     std::iter::once(Effect::change(put_back).leading())
         .chain(notes)

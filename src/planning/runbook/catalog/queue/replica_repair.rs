@@ -5,6 +5,7 @@
 //! replicas, because they share a WAL.
 
 mod by_hand;
+mod steps;
 
 use super::policy::VHOST;
 use super::queue_names::QUEUES;
@@ -13,9 +14,9 @@ use crate::model::name::{DataPath, Stamp};
 use crate::model::replicas::{ALIVE, FolderState, ReplicaChoice, ReplicaGroup, ReplicaReport};
 use crate::model::replicas::{ReplicaState, Reserve};
 use crate::runbook::judge::replicas as judge;
+use crate::runbook::names;
 use crate::runbook::prelude::*;
 use crate::runbook::repairs;
-use crate::runbook::{names, rotation};
 use by_hand::{place, salvage, shrink_by_hand};
 
 pub(in crate::runbook) static REPAIR: Entry = RunbookSpec {
@@ -73,13 +74,6 @@ pub(in crate::runbook) static REPAIR: Entry = RunbookSpec {
     ..on_hosts(&[Tool::Ctl, Tool::Service])
 });
 
-const REMOVE_DEADLINE: Duration = Duration::from_secs(180);
-/// Renaming a folder does not depend on its contents.
-const MOVE_DEADLINE: Duration = Duration::from_secs(60);
-/// The leaders copy all their messages.
-const RESTORE_DEADLINE: Duration = Duration::from_secs(3600);
-/// What each queue adds to a deadline.
-const PER_QUEUE: Duration = Duration::from_secs(1);
 /// The names go into one argument of a command, which Linux limits to 128 KiB. Each byte takes up to five.
 const MOST_NAME_BYTES: usize = 16_000;
 
@@ -129,7 +123,8 @@ pub(in crate::runbook) fn plan(
     repair.refuse_strangers(&mut checks)?;
     checks.found(&MAJORITY_ELSEWHERE, repair.majority());
     if target.is_running() {
-        let steps = vec![repair.remove(), repair.restore()];
+        let mut steps = vec![repair.remove(), repair.restore()];
+        steps.extend(repair.verify());
         return checks.plan(target, repair.blast(), steps);
     }
     let (answer, dir) = repair.folder();
@@ -378,88 +373,5 @@ impl<'a> Repair<'a> {
             )),
         ];
         lines.into_iter().chain(whole).collect()
-    }
-
-    fn deadline(&self, base: Duration) -> Duration {
-        base + PER_QUEUE * u32::try_from(self.groups().count()).unwrap_or(u32::MAX)
-    }
-
-    fn spare(&self) -> Question {
-        Question::replicas_spare(self.target.node, self.target.through(), &self.choice)
-    }
-
-    fn removed(&self) -> Question {
-        Question::replicas_removed(self.target.node, self.target.through(), &self.choice)
-    }
-
-    /// The command asks each queue's other replicas once more, right before it removes one.
-    fn remove(&self) -> Step {
-        let (target, node) = (self.target, self.target.node);
-        let runs = target.seen(NodeState::Running);
-        let own =
-            |which: &str| format!("set the {which} replicas on {node} aside, and remove them");
-        let (title, before) = match self.choice {
-            ReplicaChoice::All => (
-                format!("remove {node} from all its quorum queues"),
-                vec![target.down(), self.spare()],
-            ),
-            ReplicaChoice::Damaged(_) => (own("damaged"), vec![runs]),
-            ReplicaChoice::Named(..) => (own("named"), vec![runs, self.spare()]),
-        };
-        let (by, host) = if target.is_running() {
-            (node, target.host())
-        } else {
-            (target.through(), target.through_host())
-        };
-        let verb = CtlVerb::RemoveReplicas {
-            off: node.clone(),
-            which: self.choice.clone(),
-            stamp: self.stamp.clone(),
-        };
-        Step::new(
-            "remove-replicas",
-            title,
-            host,
-            self.deadline(REMOVE_DEADLINE),
-        )
-        .ctl(by, verb)
-        .only_if(before)
-        .proved_by([self.removed()])
-    }
-
-    fn restore(&self) -> Step {
-        let (node, by) = (self.target.node, self.target.through());
-        let title = format!("give {node} new replicas, and wait until they are current");
-        let (host, deadline) = (self.target.through_host(), self.deadline(RESTORE_DEADLINE));
-        Step::new("restore-replicas", title, host, deadline)
-            .ctl(by, CtlVerb::RestoreReplicas { onto: node.clone() })
-            .only_if([self.target.seen(NodeState::Running)])
-            .proved_by([Question::replicas_replaced(node, by)])
-    }
-
-    /// The steps for a member that does not run. Even one that looks down may be between two attempts.
-    fn reboot(&self, dir: Option<&DataPath>) -> Vec<Step> {
-        let (target, node, stamp) = (self.target, self.target.node, &self.stamp);
-        let stop = target.stop_node().only_if([Question::does_not_run(node)]);
-        let mut steps = vec![stop.proved_by([target.down()]), self.remove()];
-        steps.extend(dir.map(|dir| {
-            let title = format!("move {dir} to {}", dir.aside(stamp));
-            let change = Change::SetAside {
-                service: target.service(),
-                dir: dir.clone(),
-                stamp: stamp.clone(),
-            };
-            target
-                .step("set-aside", title, MOVE_DEADLINE)
-                .sends(change)
-                .only_if([target.down(), self.removed(), self.spare()])
-                .proved_by([Question::replicas_aside(node, dir, stamp)])
-        }));
-        // Its failed boots may have used up systemd's limit of starts.
-        let start = target
-            .start_node()
-            .sends(target.systemd(ServiceVerb::StartAnew));
-        steps.extend(rotation::started(target, vec![start, self.restore()]));
-        steps
     }
 }

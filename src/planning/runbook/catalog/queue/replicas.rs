@@ -119,7 +119,21 @@ pub(in crate::runbook) fn grow_streams(
             },
         )
         .only_if([Question::peers_see(node, NodeState::Running)])
-        .proved_by([Question::streams_grown(node, which, by)])
+        .proved_by(streams_proof(target, Some(which)))
+}
+
+/// Without `grown`, that the streams have left the member.
+fn streams_proof(target: Target<'_>, grown: Option<Growth>) -> Vec<Question> {
+    let (node, by) = (target.node, target.through());
+    let mut proof = vec![match grown {
+        Some(which) => Question::streams_grown(node, which, by),
+        None => Question::streams_shrunk(node, by),
+    }];
+    let version = target.model.capability(target.now).version;
+    if version.is_none_or(|version| version.has(Feature::PromptStreamReplicas)) {
+        proof.push(Question::streams_listed(node, grown));
+    }
+    proof
 }
 
 pub(in crate::runbook) fn grow_even(target: Target<'_>) -> Step {
@@ -145,7 +159,7 @@ pub(in crate::runbook) fn shrink_streams(target: Target<'_>) -> Step {
     )
     .ctl(by, CtlVerb::ShrinkStreams { off: node.clone() })
     .only_if([target.others_unchanged()])
-    .proved_by([Question::streams_shrunk(node, by)])
+    .proved_by(streams_proof(target, None))
 }
 
 pub(in crate::runbook) fn shrink(target: Target<'_>) -> Result<Draft, Refused> {

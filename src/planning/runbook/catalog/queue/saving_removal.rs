@@ -44,6 +44,10 @@ fn has_only_ready(row: &QueueRow) -> Judgement {
     let (name, figures) = (&row.name, row.figures());
     match figures.unacknowledged.zip(Contents(figures).withheld()) {
         Some((0, 0)) => has_no_consumer(row),
+        Some((0, _)) => no(format!(
+            "{name} has messages that are delayed or held for dead lettering, and so cannot be saved"
+        ))
+        .instead("wait until all its messages are ready"),
         Some(_) => no(format!(
             "{name} has messages that are not ready, and so cannot be saved"
         ))

@@ -139,7 +139,9 @@ pub(super) fn messages(kind: &str, binding: &BindingRow) -> String {
             }
         }
         "headers" => pairs::written(binding.matched_headers()).join(" and "),
-        _ => binding.condition(),
+        "x-delayed-message" => binding.condition(),
+        // The key may be a weight, or mean nothing.
+        _ => return format!("some messages to {source}"),
     };
     if condition.is_empty() {
         format!("all messages to {source}")
@@ -282,6 +284,16 @@ pub(super) fn doubt(kind: &str, binding: &BindingRow) -> Option<&'static str> {
     })
 }
 
+/// Exchanges that share their messages out do that anew whenever their bindings change.
+fn redistribution(kind: &str) -> Option<Effect> {
+    (!is_built_in_type(kind) && kind != "x-delayed-message").then(|| {
+        Effect::change(format!(
+            "this is an exchange of the type {}: messages may then reach other queues than before",
+            Shown::new(kind)
+        ))
+    })
+}
+
 pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
     let (mut site, binding) = requested(target)?;
     let kind = site.exchange(&binding.source)?.kind.as_str();
@@ -293,12 +305,7 @@ pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<D
         format!("{these} will go to {to}")
     };
     let mut effects = vec![Effect::change(first).leading()];
-    if !is_built_in_type(kind) && kind != "x-delayed-message" {
-        effects.push(Effect::change(format!(
-            "this is an exchange of the type {}: a new binding may take messages from the others",
-            Shown::new(kind)
-        )));
-    }
+    effects.extend(redistribution(kind));
     effects.extend(doubt(kind, &binding).map(Effect::change));
     let edits = [Edit::Bind(binding)];
     let undo = way_back(&site, &edits);
@@ -356,19 +363,20 @@ pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result
     let (mut site, wanted) = requested(target)?;
     let binding = existing(&mut site, &wanted)?;
     let steps = vec![unbind_step(&mut site, binding)?];
-    let these = messages(&site.exchange(&binding.source)?.kind, binding);
+    let kind = site.exchange(&binding.source)?.kind.as_str();
+    let these = messages(kind, binding);
     let first = Effect::change(format!(
         "the binding that sends {these} to {} is removed",
         binding.to.name()
     ))
     .leading();
+    let mut effects = vec![first];
+    effects.extend(redistribution(kind));
     let edits = [Edit::Unbind(binding.clone())];
     let undo = way_back(&site, &edits);
     let copies =
         Vec::from_iter(matches!(undo, Some(Action::RunUndo(_))).then(|| target.node.clone()));
-    let draft = site
-        .edit(&edits, vec![first], steps, consent)?
-        .copying(copies);
+    let draft = site.edit(&edits, effects, steps, consent)?.copying(copies);
     Ok(super::topic_permissions::complete(
         target,
         draft.undone_with(undo),

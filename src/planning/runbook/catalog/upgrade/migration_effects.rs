@@ -4,6 +4,7 @@ use crate::invocation::messages::window;
 use crate::invocation::migration::Migration;
 use crate::model::fate::migration::{Goal, Pause, QueueMigration};
 use crate::model::fate::topology::Topology;
+use crate::model::fate::transfer::SCHEDULING;
 use crate::model::fate::transfer::{FOREIGN_USER_ID, REPUBLISHING};
 use crate::model::format::age;
 use crate::model::quorum_advice::Candidate;
@@ -78,6 +79,9 @@ fn of_queues(target: Target<'_>, goal: Goal, chosen: &[Candidate<'_>]) -> Vec<St
             format!("from then on, a message of {it} is dropped at its delivery limit, which is 20 by default")
         }));
         lines.extend(priorities(target));
+        if has(target, Feature::ScheduledMessages) {
+            lines.push(SCHEDULING.to_owned());
+        }
         let unlimited = those(chosen, |it| {
             has_mirrors && it.conversion.settings.delivery_limit.is_none()
         });

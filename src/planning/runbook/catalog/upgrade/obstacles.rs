@@ -173,6 +173,15 @@ static CLIENT_CHANGES: &[(Series, Concerns, &str)] = &[
         rmqtop cannot see now"),
     (Series(4, 3), Concerns::Any, "4.3 applies consumer_timeout to neither classic queues nor streams, so a stuck consumer keeps \
         its messages"),
+    (Series(4, 4), Concerns::Any, "4.4 disconnects a user whose permissions change, and refuses a passive declaration to a user \
+        without any permission for that name"),
+    (Series(4, 4), Concerns::Any, "in 4.4, a shovel drops a message that is too large for its destination"),
+    (Series(4, 4), Concerns::Any, "4.4 refuses requests to the management API without content-type: application/json, and topic \
+        bindings with more than two #"),
+    (Series(4, 4), Concerns::Any, "with OAuth 2, 4.4 needs an identity provider on HTTPS whose issuer matches its address, unless \
+        auth_oauth2.discovery says otherwise"),
+    (Series(4, 4), AMQP_1, "4.4 does not restore the AMQP 1.0 sections of messages that 3.13 or earlier has stored"),
+    (Series(4, 4), Concerns::Protocol("STOMP"), "4.4 keeps no message rates for STOMP clients, and limits their prefetch-count to 4000"),
 ];
 
 /// Which of those clients are connected; `None` if connections do not show that.

@@ -171,8 +171,10 @@ fn stages(version: &Version, steps: &[&Upgrade]) -> Vec<String> {
                     .to_owned(),
             );
         }
-        if !step.first.is_empty() {
-            lines.push(format!("before {}: {}", step.to, step.first));
+        for passed in ALL_UPGRADES {
+            if before < passed.to && passed.to <= step.to && !passed.first.is_empty() {
+                lines.push(format!("before {}: {}", step.to, passed.first));
+            }
         }
         lines.push(format!(
             "upgrade to the latest {}, with Erlang {}",
@@ -205,6 +207,7 @@ mod tests {
         assert!(lines[5].contains("khepri_db"), "{lines:#?}");
         assert_eq!(lines.len(), 7);
         assert!(!advice("4.0.5").concat().contains("ha-mode"));
-        assert_eq!(advice("4.3.1"), ["upgrade to the latest 4.3"]);
+        assert_eq!(advice("4.4.1"), ["upgrade to the latest 4.4"]);
+        assert!(!advice("4.3.1").concat().contains("khepri_db"));
     }
 }

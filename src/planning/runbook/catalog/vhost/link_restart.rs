@@ -88,6 +88,12 @@ pub(in crate::runbook) fn plan(
             start_by_hand(target.host, vhost, name),
         );
     }
+    let mut effects = Vec::new();
+    if links.iter().any(|link| link.kind == LinkKind::Shovel) {
+        effects.push(Effect::change(
+            "a quorum queue drops a message at its delivery limit if the shovel keeps failing on it, with or without a restart",
+        ));
+    }
     let steps = (1..).zip(links).filter_map(|(number, link): (u32, &Link)| {
         let call = match link.kind {
             LinkKind::Shovel => ApiCall::RestartShovel {
@@ -128,5 +134,5 @@ pub(in crate::runbook) fn plan(
             ),
         );
     }
-    checks.plan(target, Vec::new(), steps)
+    checks.plan(target, effects, steps)
 }

@@ -8,7 +8,7 @@ use crate::model::exposure::QueueId;
 use crate::model::fate::Fate;
 use crate::model::fate::disruption::Disruption;
 use crate::model::fate::routes::Key;
-use crate::model::fate::topology::Queue;
+use crate::model::fate::topology::{Queue, Topology};
 use crate::model::links::{Link, LinkKind};
 use crate::model::name::QueueName;
 use crate::model::text::Shown;
@@ -159,20 +159,22 @@ impl Analysis<'_> {
         let Some((vhost, topology)) = vhost.and_then(|it| self.topologies.get_key_value(it)) else {
             return Vec::new();
         };
-        let names: Vec<QueueName> = match (&link.destination_exchange, &topology.routes) {
-            (None, _) => link.destination.iter().cloned().map(QueueName).collect(),
-            (Some((exchange, key)), Some(routes)) => {
-                let key = key.as_ref().map_or(Key::Any, |it| Key::Exact(it.raw()));
-                routes
-                    .route(exchange.raw(), &[key], None)
-                    .into_keys()
-                    .collect()
-            }
-            (Some(_), None) => {
-                effects.needs_routes.insert(vhost.clone());
-                Vec::new()
-            }
+        let Some(names) = topology.receivers_of(link) else {
+            effects.needs_routes.insert(vhost.clone());
+            return Vec::new();
         };
         names.iter().filter_map(|it| topology.queue(it)).collect()
+    }
+}
+
+impl Topology {
+    /// The queues that may get the messages of a shovel into this virtual host; `None` if that needs the routes.
+    pub fn receivers_of(&self, link: &Link) -> Option<Vec<QueueName>> {
+        let Some((exchange, key)) = &link.destination_exchange else {
+            return Some(link.destination.iter().cloned().map(QueueName).collect());
+        };
+        let key = key.as_ref().map_or(Key::Any, |key| Key::Exact(key.raw()));
+        let routed = self.routes.as_ref()?.route(exchange.raw(), &[key], None);
+        Some(routed.into_keys().collect())
     }
 }

@@ -5,6 +5,8 @@
 use super::rescue::Rescue;
 use super::standing::Roster;
 use super::{id, run_together};
+use crate::model::broker::Version;
+use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 
 /// The time limit from the command until the member serves clients, including its boot.
@@ -33,7 +35,7 @@ pub(super) fn plan(
     let stopped = standing.present.iter().filter(|it| !it.is_running());
     steps.extend(stopped.flat_map(|it| it.unlimited(it.start_runtime())));
     let survivors: Vec<NodeName> = standing.present.iter().map(|it| it.node.clone()).collect();
-    steps.push(force(by, &survivors, &lost));
+    steps.push(force(by, &survivors, &lost, standing.version.as_ref()));
     if count > 1 {
         steps.push(run_together(by.host(), "members", &survivors));
     }
@@ -59,10 +61,19 @@ pub(super) fn plan(
     Ok(plan.copying(Vec::from_iter(by.is_running().then(|| by.node.clone()))))
 }
 
-fn force(by: Target<'_>, survivors: &[NodeName], lost: &[NodeName]) -> Step {
+fn force(
+    by: Target<'_>,
+    survivors: &[NodeName],
+    lost: &[NodeName],
+    version: Option<&Version>,
+) -> Step {
     let node = by.node;
     let mut alone = vec![Question::self_reports(node)];
     alone.extend(lost.iter().map(|other| Question::not_member(other, node)));
+    let may_have_group = version.is_none_or(|version| version.has(Feature::SoleConnections));
+    if may_have_group {
+        alone.push(Question::sole_connections_served(node));
+    }
     // A member that came back since planning would be cut off needlessly.
     let mut before: Vec<_> = survivors.iter().map(Question::runtime_up).collect();
     before.push(Question::none_runs(lost.to_vec()));
@@ -71,7 +82,7 @@ fn force(by: Target<'_>, survivors: &[NodeName], lost: &[NodeName]) -> Step {
         and(survivors)
     );
     let step = by.step(&id("force-standalone", node), title, DEADLINE);
-    let step = if let [_] = survivors {
+    let step = if survivors.len() == 1 && !may_have_group {
         let (node, limit) = (node.clone(), step.limit());
         step.sends(Change::ForceStandalone { node, limit })
     } else {

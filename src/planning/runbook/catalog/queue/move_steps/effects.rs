@@ -3,8 +3,8 @@
 use super::{Batch, Part};
 use crate::invocation::messages::{HELD, window};
 use crate::invocation::scan::{ExportFile, Outlet};
-use crate::model::fate::topology::Queue;
-use crate::model::fate::transfer::{FOREIGN_USER_ID, REPUBLISHING};
+use crate::model::fate::topology::{Contents, Queue};
+use crate::model::fate::transfer::{FOREIGN_USER_ID, PAST_LIMIT, REPUBLISHING};
 use crate::model::format::bytes;
 use crate::runbook::catalog::queue::amqp_access::conversion;
 use crate::runbook::catalog::queue::{export_file, scan_limits};
@@ -32,6 +32,11 @@ impl Batch<'_> {
             (Outlet::Nowhere | Outlet::Screen, _) | (_, None) => {}
         }
         effects.extend(self.of_own_ttl());
+        effects.extend(self.of_withheld());
+        let has_limit = |part: &Part<'_>| part.queue.settings.failure_limit().is_some();
+        if self.puts_back() && self.parts.iter().any(has_limit) {
+            effects.push(Effect::background(PAST_LIMIT));
+        }
         if !self.empty.is_empty() {
             let names = self.empty.iter().map(|row| &row.name);
             effects.push(Effect::change("left out, because no message is ready").naming(names));
@@ -45,6 +50,23 @@ impl Batch<'_> {
         }
         effects.extend(self.of_interruption());
         effects
+    }
+
+    fn of_withheld(&self) -> Option<Effect> {
+        let rows = self.parts.iter().map(|part| &part.queue.row);
+        let mut total = 0;
+        let mut names = Vec::new();
+        for row in rows.chain(&self.empty) {
+            if let Some(withheld @ 1..) = Contents(row.figures()).withheld() {
+                total += withheld;
+                names.push(&row.name);
+            }
+        }
+        let words = format!(
+            "{} will be left out, being delayed or held for dead lettering",
+            count(total, "message")
+        );
+        (total > 0).then(|| Effect::change(words).naming(names))
     }
 
     /// A delay queue holds messages that are meant to expire, and to be dead-lettered then.

@@ -65,6 +65,7 @@ pub(super) fn check(
         loss::effects(side_effects),
         routes.effects,
         overridden(&outcome),
+        refused_shovels(target, vhost, &outcome.refusing),
     ]
     .concat();
     let named = loss::queues(intended.losses().chain(side_effects.losses()));
@@ -73,6 +74,43 @@ pub(super) fn check(
     }
     let still = Question::policy_loses_only(vhost, name, rule.cloned(), named);
     (effects, Some(still))
+}
+
+/// A shovel puts back what its destination refuses, and so uses up the deliveries of a quorum queue within seconds.
+fn refused_shovels(
+    Target { model, now, .. }: Target<'_>,
+    vhost: &VhostName,
+    refusing: &BTreeSet<QueueName>,
+) -> Vec<Effect> {
+    const DROPS: &str = "if it reads a quorum queue, that drops them at its delivery limit";
+    let mut effects = Vec::new();
+    if refusing.is_empty() {
+        return effects;
+    }
+    if let Some(failure) = model.links.failure() {
+        let words = format!(
+            "the shovels are not known ({failure}); one puts refused messages back, and {DROPS}"
+        );
+        effects.push(Effect::possible_loss(words));
+    }
+    let topology = model.topology(vhost, refusing, now);
+    for link in model.all_links() {
+        if link.destination_vhost.as_ref().or(link.vhost.as_ref()) != Some(vhost) {
+            continue;
+        }
+        let receivers = topology.receivers_of(link);
+        let is_fed = |queue: &&QueueName| receivers.as_ref().is_none_or(|all| all.contains(queue));
+        let fed: Vec<&QueueName> = refusing.iter().filter(is_fed).collect();
+        if !fed.is_empty() {
+            effects.push(Effect::possible_loss(format!(
+                "the shovel {} puts back the messages that {} refuses when full; {DROPS}",
+                link.name,
+                some(fed)
+            )));
+        }
+    }
+    effects.dedup();
+    effects
 }
 
 fn overridden(outcome: &PolicyOutcome) -> Vec<Effect> {
