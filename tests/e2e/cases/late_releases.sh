@@ -225,6 +225,15 @@ case_messages_past_a_lowered_delivery_limit_survive_a_look() {
         eventually 60 "the limit is in force" has_delivery_limit "$queue" 3
         eventually 30 "the messages are counted" counts_ready "$queue" 3
     done
+    new_vhost shop
+    add_shop_user reader management '^$'
+    put permissions/%2F/reader '{"configure":"^$","write":"^$","read":".*"}'
+    log_in_as reader
+    rmqtop run queue-look looked --execute
+    expect "who cannot make a copy takes nothing" says 'no message was taken'
+    log_in_as "$LAB_USER"
+    api rabbit-node1 users/reader -X DELETE
+    drop_vhost shop
     expect_done queue-look looked
     expect "it tells of the copy" says 'at the delivery limit: republished'
     expect_done queue-export exported --output "$CASE_DIR/export.jsonl" --confirm exported

@@ -125,7 +125,7 @@ impl Source {
         taking: Taking,
     ) -> Result<Self, Ended> {
         let mut copier = None;
-        if taking.delivery_limit.is_some() {
+        if taking.delivery_limit.or(taking.failure_limit).is_some() {
             try_publish(connection, ("", ""), &[]).await.map_err(|error| {
                 if !connection.status().connected() {
                     return error.into();
@@ -135,8 +135,6 @@ impl Source {
                      the write permission for amq.default: {error}"
                 ))
             })?;
-        }
-        if taking.delivery_limit.or(taking.failure_limit).is_some() {
             copier = Some(connection.create_channel().await?);
         }
         let queue = ShortString::from(queue.0.raw());

@@ -19,7 +19,8 @@ use futures_util::future::try_join_all;
 const SAMPLES: u64 = 20;
 /// The columns needed in addition to the queue's row in the list. The complete answer is three
 /// times as long.
-const COLUMNS: &str = "arguments,auto_delete,consumer_details,message_stats.ack_details";
+const COLUMNS: &str =
+    "arguments,auto_delete,consumer_details,messages_ready_returned,message_stats.ack_details";
 /// The columns with samples. Without the name, the answer for a queue without statistics would be `[]`.
 const HISTORY: &str =
     "name,messages_details,message_stats.publish_details,message_stats.deliver_get_details";

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 
 const COUNTS: &str = "vhost,name,type,state,policy,messages,messages_ready,messages_unacknowledged";
 const DETAILS: &str = "arguments,auto_delete,durable,exclusive,node,leader,members,online,\
-    operator_policy,effective_policy_definition,consumers,message_bytes,message_stats.publish_details,\
+    operator_policy,effective_policy_definition,consumers,message_bytes,messages_ready_returned,message_stats.publish_details,\
     message_stats.deliver_get,message_stats.get,message_stats.get_no_ack,message_stats.get_empty";
 
 /// One virtual host.

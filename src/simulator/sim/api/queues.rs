@@ -2,7 +2,7 @@
 //! need not all be in memory at once.
 
 use super::listed;
-use crate::sim::world::{Kind, Lifetime, Queue, Seats, World};
+use crate::sim::world::{Kind, Lifetime, Queue, Release, Seats, World};
 use serde_json::{Map, Value, json};
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -149,6 +149,9 @@ pub(super) fn one(
         "arguments".to_owned(),
         arguments.unwrap_or_else(|| json!({ "x-queue-type": queue.type_name() })),
     );
+    if queue.kind == Kind::Quorum && world.release() >= Release::R43 {
+        row.insert("messages_ready_returned".to_owned(), 0.into());
+    }
     // The invented past is for the charts. It would not fit the samples of the ready messages.
     if columns.is_none_or(|columns| !columns.contains("messages_ready_details")) {
         row.insert("messages_details".to_owned(), json!({ "samples": samples }));

@@ -252,6 +252,7 @@ impl Topology {
                 row: new_row(vhost, name.clone(), Goal::Quorum).counted(figures),
                 settings: settings.clone(),
                 auto_delete: Some(false),
+                returned: Some(0),
                 arguments: Keys::new(),
                 imposed: Keys::new(),
             };

@@ -12,6 +12,24 @@ impl Queue {
         self.settings.counts_requeues && self.settings.delivery_limit.is_none()
     }
 
+    /// Its delivery limit, if putting back does not count towards that, but a message may be past it already. That
+    /// happens to one that has failed before the limit was lowered.
+    pub fn failure_limit(&self) -> Option<u64> {
+        let settings = &self.settings;
+        let has_no_failures = self.returned == Some(0)
+            && !settings.delays_retries
+            && self.contents().withheld() == Some(0);
+        if settings.counts_requeues || has_no_failures {
+            return None;
+        }
+        settings.delivery_limit
+    }
+
+    /// Whether a message may have to be replaced by a copy, because the queue would not take it back.
+    pub fn may_need_copies(&self) -> bool {
+        self.settings.requeue_limit().is_some() || self.failure_limit().is_some()
+    }
+
     /// What happens if up to `taken` of its messages are fetched and put back.
     pub fn requeue(&self, taken: u64) -> Outcome {
         let (name, settings) = (self.name(), &self.settings);
@@ -39,6 +57,8 @@ impl Queue {
                  of {name}, without user_id, CC and AMQP 1.0 fields. Its routing key becomes {name} unless \
                  rmqtop may declare an exchange"
             ));
+        }
+        if self.may_need_copies() {
             outcome.0.extend(self.lacks_room_for_copies(taken));
         }
         outcome

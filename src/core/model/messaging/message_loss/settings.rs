@@ -192,15 +192,6 @@ impl Settings {
     pub fn requeue_limit(&self) -> Option<u64> {
         self.delivery_limit.filter(|_| self.counts_requeues)
     }
-
-    /// The delivery limit, if only failed deliveries count towards it.
-    pub fn failure_limit(&self) -> Option<u64> {
-        if self.counts_requeues {
-            None
-        } else {
-            self.delivery_limit
-        }
-    }
 }
 
 /// A quorum queue falls back to `drop-head` for a mode that it does not have.

@@ -55,6 +55,7 @@ fn queue(name: &str, kind: QueueType, ready: u64, arguments: Value) -> Queue {
         row: QueueRow::new(QueueName::new(name), facts).counted(figures),
         settings,
         auto_delete: Some(false),
+        returned: Some(0),
         arguments,
         imposed: Keys::new(),
     }

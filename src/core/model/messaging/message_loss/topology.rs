@@ -106,6 +106,8 @@ pub struct Queue {
     pub settings: Settings,
     /// Whether it is deleted when its last consumer has gone; `None` if that is not known.
     pub auto_delete: Option<bool>,
+    /// How many of its ready messages have been delivered before, if it says.
+    pub(super) returned: Option<u64>,
     pub(super) arguments: Keys,
     /// The keys of its operator policy.
     pub(super) imposed: Keys,
@@ -422,6 +424,7 @@ impl Layers {
         Queue {
             settings: Settings::of(kind, &report.arguments, &keys, self.series),
             auto_delete: report.auto_delete,
+            returned: report.returned,
             arguments: report.arguments.clone(),
             imposed,
             row,

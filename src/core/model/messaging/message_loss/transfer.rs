@@ -20,8 +20,8 @@ pub const FOREIGN_USER_ID: &str = "a user_id that names another user is removed"
 pub const CONVERSION: &str = "a message from AMQP 1.0, MQTT or a stream client loses fields such as subject, \
      and its ids become text";
 /// What putting a message back can do, even where that does not count as a delivery.
-pub const PAST_LIMIT: &str = "a message that is past a lowered delivery limit is replaced by a copy at the end; \
-    without the write permission or room for that, it is dropped";
+pub const PAST_LIMIT: &str =
+    "a message that is past a lowered delivery limit is replaced by a copy at the end";
 /// What a quorum queue does from 4.4, unlike a classic one.
 pub const SCHEDULING: &str =
     "a quorum queue holds a message back until the time in its header x-opt-delivery-time";

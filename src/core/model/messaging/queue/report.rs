@@ -25,6 +25,9 @@ pub struct QueueReport {
     pub effective: Keys,
     /// Whether it is deleted after its last consumer has gone.
     pub auto_delete: Option<bool>,
+    /// How many of its ready messages have been delivered before. Only a quorum queue says, from 4.3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub returned: Option<u64>,
     /// Its consumers; `None` if the broker keeps no statistics.
     pub consumers: Option<Vec<Consumer>>,
     /// The bindings that route messages to it.

@@ -20,6 +20,7 @@ wire!(Queue {
     auto_delete,
     consumer_details,
     messages_details,
+    messages_ready_returned,
     message_stats,
 });
 wire!(History { samples });
@@ -61,6 +62,7 @@ pub(in crate::sources::management) fn queue(
         arguments: keys(row.arguments),
         effective: keys(row.effective_policy_definition),
         auto_delete: wire::flag(row.auto_delete),
+        returned: wire::count(row.messages_ready_returned),
         consumers: consumers.map(|rows| rows.into_iter().filter_map(consumer).collect()),
         bindings: wire::every_row(bindings, |row| Some(binding(&wire::exactly(row)?)))?,
         published: increases(past.publish),

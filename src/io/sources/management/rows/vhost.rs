@@ -22,6 +22,7 @@ wire!(Queue {
     effective_policy_definition,
     auto_delete,
     messages_persistent,
+    messages_ready_returned,
     message_stats
 });
 wire!(Named {
@@ -70,6 +71,7 @@ pub(in crate::sources::management) fn exposed_queues(
             arguments: keys(more.arguments),
             effective: keys(more.effective_policy_definition),
             auto_delete: wire::flag(more.auto_delete),
+            returned: wire::count(more.messages_ready_returned),
             acknowledged: rate(wire::object::<Flow<'_>>(more.message_stats).ack),
             ..QueueReport::default()
         };

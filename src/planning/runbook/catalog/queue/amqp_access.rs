@@ -54,7 +54,7 @@ pub(in crate::runbook) fn source<'t>(
 pub(in crate::runbook) fn taking(queue: &Queue) -> Taking {
     Taking {
         delivery_limit: queue.settings.requeue_limit(),
-        failure_limit: queue.settings.failure_limit(),
+        failure_limit: queue.failure_limit(),
         is_quorum: queue.settings.kind == Kind::Quorum,
     }
 }

@@ -114,8 +114,7 @@ impl<'a> Batch<'a> {
             batch.parts.push(part);
         }
         // Without a publisher it works during an alarm, which it may end.
-        let copies =
-            |it: &Part<'_>| batch.puts_back() && it.queue.settings.requeue_limit().is_some();
+        let copies = |it: &Part<'_>| batch.puts_back() && it.queue.may_need_copies();
         if batch.outlet == Outlet::Broker || batch.parts.iter().any(copies) {
             checks.found(&PUBLISHING, unblocked(target.model, target.now));
         }
@@ -175,7 +174,7 @@ impl<'a> Batch<'a> {
             );
         }
         let mut answers = Vec::new();
-        if self.puts_back() && queue.settings.requeue_limit().is_some() {
+        if self.puts_back() && queue.may_need_copies() {
             answers.push(amqp_access::takes_copies(name, &queue.requeue(wanted)));
         }
         if holds.is_some() && queue.settings.delivery_limit.is_some() {

@@ -107,7 +107,7 @@ pub(in crate::runbook) fn plan(
     let queue = amqp_access::source(&topology, target, (vhost, name), &mut checks)?;
     let is_stream = queue.settings.kind == Kind::Stream;
     let outcome = queue.requeue(limit);
-    if queue.settings.requeue_limit().is_some() || consent == Consent::Given {
+    if queue.may_need_copies() || consent == Consent::Given {
         loss::weigh(
             &mut checks,
             &QUEUE_TAKES_COPIES,
@@ -177,7 +177,7 @@ fn effects(queue: &Queue) -> Vec<Effect> {
         .into_iter()
         .chain(swapped)
         .chain([expired])
-        .chain(queue.settings.failure_limit().map(|_| PAST_LIMIT))
+        .chain(queue.failure_limit().map(|_| PAST_LIMIT))
         .map(Effect::background);
     std::iter::once(Effect::change(put_back).leading())
         .chain(notes)

@@ -33,7 +33,7 @@ impl Batch<'_> {
         }
         effects.extend(self.of_own_ttl());
         effects.extend(self.of_withheld());
-        let has_limit = |part: &Part<'_>| part.queue.settings.failure_limit().is_some();
+        let has_limit = |part: &Part<'_>| part.queue.failure_limit().is_some();
         if self.puts_back() && self.parts.iter().any(has_limit) {
             effects.push(Effect::background(PAST_LIMIT));
         }
