@@ -1,6 +1,8 @@
 //! Replays real outages, and judges what the console and `history` say at every moment against what was done. The
-//! judge reads types, never sentences. `tests/run record` records them again.
+//! judge reads types, never sentences; those are in the transcripts. `tests/run record` records them again.
 
+#[path = "outages/changes.rs"]
+mod changes;
 #[path = "outages/faults.rs"]
 mod faults;
 #[path = "outages/judge.rs"]
@@ -9,6 +11,8 @@ mod judge;
 mod recording;
 #[path = "outages/replay.rs"]
 mod replay;
+#[path = "support/transcript.rs"]
+mod transcript;
 #[path = "outages/truth.rs"]
 mod truth;
 
@@ -19,7 +23,13 @@ use std::time::Duration;
 
 fn verdict(name: &str, access: Access, step: Duration) -> Vec<String> {
     let mut judge = Judge::new(truth::Truth::of(name), access);
-    replay(name, access, step, |frame| judge.look(&frame));
+    let mut changes = changes::Changes::default();
+    replay(name, access, step, |frame| {
+        judge.look(&frame);
+        changes.note(&frame);
+    });
+    let title = format!("findings-{name}-{access:?}").to_lowercase();
+    transcript::compare(&title, &changes.text);
     judge.verdict()
 }
 

@@ -11,6 +11,7 @@ mod failed_readings;
 mod interruptions;
 mod logs;
 mod messages;
+mod plan_transcripts;
 mod ports;
 mod recording;
 mod recovery;
@@ -25,6 +26,8 @@ mod scenarios;
 mod shapes;
 mod starts;
 mod story;
+#[path = "../support/transcript.rs"]
+mod transcript;
 mod upgrade;
 mod via_ssh;
 

@@ -13,7 +13,6 @@ mod bootstrap;
 mod caught_up;
 #[cfg(test)]
 mod cleanup;
-#[cfg(test)]
 #[path = "../support/cluster.rs"]
 mod cluster;
 #[cfg(test)]
@@ -87,6 +86,9 @@ mod returned;
 mod rolling;
 #[cfg(test)]
 mod rotation;
+#[cfg(test)]
+#[path = "../support/transcript.rs"]
+mod transcript;
 #[cfg(test)]
 mod unmanaged;
 #[cfg(test)]

@@ -112,3 +112,17 @@ impl Home {
         String::from_utf8(output.stdout).unwrap()
     }
 }
+
+#[rstest::rstest]
+fn transcript_of_journals(#[values(0, 1, 2, 3, 4, 5, 6, 7)] place: usize) {
+    let release = RELEASES[place];
+    let mut text = String::new();
+    for (_, journal) in files_in(&format!("{release}/journals")) {
+        let home = Home::new();
+        let line = format!("runs {}", home.keep(&journal));
+        let mut command = home.rmqtop(&line);
+        let shown = crate::transcript::of_command(&line, command.env("TZ", "UTC"));
+        text += &shown.replace(home.folder.path().to_str().unwrap(), "~");
+    }
+    crate::transcript::compare(&format!("journals-{release}"), &text);
+}

@@ -1,0 +1,54 @@
+//! Writes down each change of the findings in a recording, and the incidents of its history.
+
+use crate::replay::Frame;
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+#[derive(Default)]
+pub(crate) struct Changes {
+    open: BTreeSet<String>,
+    pub(crate) text: String,
+}
+
+impl Changes {
+    pub(crate) fn note(&mut self, frame: &Frame<'_>) {
+        let (app, now) = match frame {
+            Frame::Console(app, now) => (app, now),
+            Frame::History(chronicle) => {
+                for incident in &chronicle.incidents {
+                    let cause = incident.cause.as_deref().unwrap_or("no cause");
+                    writeln!(
+                        self.text,
+                        "history {} {} | {cause}",
+                        incident.start, incident.title
+                    )
+                    .unwrap();
+                }
+                return;
+            }
+        };
+        let time = now.wall.strftime("%T");
+        let mut open = BTreeSet::new();
+        for finding in &app.typed_findings {
+            let root = finding.consequence_of.as_ref();
+            let root = root.map_or_default(|root| format!(" from {:?}", root.rule));
+            let key = format!(
+                "{} {} {}{root}",
+                finding.id(),
+                finding.severity,
+                finding.subject
+            );
+            if !self.open.contains(&key) {
+                writeln!(self.text, "{time} + {key}: {}", finding.title).unwrap();
+                for cause in &finding.causes {
+                    writeln!(self.text, "           {cause}").unwrap();
+                }
+            }
+            open.insert(key);
+        }
+        for key in self.open.difference(&open) {
+            writeln!(self.text, "{time} - {key}").unwrap();
+        }
+        self.open = open;
+    }
+}
