@@ -169,7 +169,6 @@ pub enum Command {
     History(history::HistoryArgs),
     /// `plan procedure` and `run procedure`.
     #[command(skip)]
-    #[doc(hidden)]
     Procedure(procedure::ProcedureArgs),
 }
 

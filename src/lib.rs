@@ -70,7 +70,6 @@
 
 pub mod cli;
 
-#[doc(inline)]
 pub use {
     rmqtop_console::{app, tui, view},
     rmqtop_core::{clock, invocation, model, syntax},

@@ -90,7 +90,6 @@ pub struct App {
     /// The findings, worst first; computed once per batch.
     pub findings: Vec<Finding>,
     /// The same findings in their typed form.
-    #[doc(hidden)]
     pub typed_findings: Vec<Draft>,
     flags: flags::Flags,
     ranking: ranking::Ranking,

@@ -67,7 +67,6 @@ impl std::fmt::Debug for Session {
 
 /// What the command line adds to a `Session`.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct Opening {
     /// The thing whose details are open at the start.
     pub landing: Option<Subject>,
@@ -87,7 +86,6 @@ pub trait Backend: Send {
     /// Polls every source now.
     fn poll_now(&mut self);
     /// Polls the state of the members and load balancers now.
-    #[doc(hidden)]
     fn poll_members(&mut self) {}
     /// Pauses or resumes polling, or lets it rest.
     fn set_pace(&mut self, pace: Pace);
@@ -108,7 +106,6 @@ pub trait Backend: Send {
         self.plan(action)
     }
     /// The one of those three that fits, with the plan's summary.
-    #[doc(hidden)]
     fn propose(
         &mut self,
         action: Action,
@@ -122,7 +119,6 @@ pub trait Backend: Send {
         Box::pin(async { Ok(Proposal::from(plan.await?)) })
     }
     /// Like `propose`, with what `recheck` needs.
-    #[doc(hidden)]
     fn offer(
         &mut self,
         action: Action,
@@ -137,7 +133,6 @@ pub trait Backend: Send {
         Box::pin(async { Ok(PlanOffer::new(proposal.await?, origin)) })
     }
     /// Like `review`, with what `recheck` needs; `None` leaves it to `review`.
-    #[doc(hidden)]
     fn offer_rest(
         &mut self,
         _run: RunId,
@@ -145,7 +140,6 @@ pub trait Backend: Send {
         None
     }
     /// Plans a confirmed offer again, and notes how the two differ. Changes nothing.
-    #[doc(hidden)]
     fn recheck(
         &mut self,
         confirmed: Arc<PlanOffer>,
@@ -165,13 +159,11 @@ pub trait Backend: Send {
         })
     }
     /// What happened in the last day. Called once, with `start`.
-    #[doc(hidden)]
     fn history(&mut self) -> Option<BoxFuture<'static, Chronicle>> {
         None
     }
 
     /// The brokers' samples for a long chart.
-    #[doc(hidden)]
     fn samples(
         &mut self,
         _query: SampleQuery,
@@ -180,12 +172,10 @@ pub trait Backend: Send {
     }
 
     /// The sources that a plan is waiting for.
-    #[doc(hidden)]
     fn pending(&self) -> Vec<SourceKind> {
         Vec::new()
     }
     /// Where purged messages can be saved, if they can be fetched from the cluster that `model` shows.
-    #[doc(hidden)]
     fn copy_folder(&mut self, _model: &Model) -> BoxFuture<'static, Option<CopyFolder>> {
         Box::pin(async { None })
     }
@@ -196,7 +186,6 @@ pub trait Backend: Send {
     /// with `start`.
     fn follow(&mut self) -> mpsc::Receiver<RunNews>;
     /// Follows the runs of other machines, each time that it is sent hosts to ask. Called once, with `start`.
-    #[doc(hidden)]
     fn follow_hosts(
         &mut self,
         _hosts: watch::Receiver<Vec<HostName>>,
@@ -204,12 +193,10 @@ pub trait Backend: Send {
         None
     }
     /// News of the cluster's procedures. Called once, with `start`.
-    #[doc(hidden)]
     fn follow_procedures(&mut self) -> Option<mpsc::UnboundedReceiver<News>> {
         None
     }
     /// Answered through `follow_procedures`.
-    #[doc(hidden)]
     fn order_procedure(&mut self, _order: Order) {}
     /// Re-reads the cluster to see what is left of a run. Changes nothing.
     fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>>;
@@ -238,7 +225,6 @@ pub async fn run(session: Session) -> anyhow::Result<Leaving> {
 }
 
 /// Like `run`, with a model that knows more of the configuration than its inventory.
-#[doc(hidden)]
 pub async fn run_within(
     session: Session,
     model: Model,

@@ -21,7 +21,6 @@ pub mod paint;
 pub mod pane;
 pub mod picture;
 pub mod scene;
-#[doc(hidden)]
 pub mod summary;
 pub mod table;
 pub mod text;

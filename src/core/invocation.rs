@@ -9,37 +9,30 @@ pub mod api;
 mod argv;
 pub mod call;
 mod change;
-#[doc(hidden)]
 pub mod clients;
 mod container;
 pub mod cookie;
 mod ctl;
 mod data;
-#[doc(hidden)]
 pub mod delivery;
 pub mod drill;
 pub mod files;
 mod find;
 pub mod firewall;
 pub mod haproxy;
-#[doc(hidden)]
 pub mod history;
 pub mod journals;
 pub mod keep;
 pub mod keepalived;
 pub mod live;
 pub mod messages;
-#[doc(hidden)]
 pub mod migration;
 mod packages;
 pub mod peers;
-#[doc(hidden)]
 pub mod probe;
-#[doc(hidden)]
 pub mod release;
 mod remains;
 mod rights;
-#[doc(hidden)]
 pub mod scan;
 mod service;
 pub mod user;
@@ -230,7 +223,6 @@ pub enum Read {
 }
 
 /// How long `export_definitions` may take. Its work grows with the cluster, and without the copy no member can be reset.
-#[doc(hidden)]
 pub const EXPORT_LIMIT: Duration = Duration::from_secs(300);
 
 fn eval(node: &NodeName, expression: &str) -> Argv {

@@ -2,33 +2,23 @@
 //! every source. Observations enter through `Model::apply`; callers set what no source reports, such
 //! as facts from the journal, in its public fields. Pure: no I/O, no clock, no drawing.
 
-#[doc(hidden)]
 pub mod aim;
 pub mod broker;
-#[doc(hidden)]
 pub mod causality;
-#[doc(hidden)]
 pub mod change_log;
-#[doc(hidden)]
 pub mod client_errors;
 mod client_path;
 mod cluster;
-#[doc(hidden)]
 pub mod collections;
-#[doc(hidden)]
 pub mod diagnosis;
-#[doc(hidden)]
 pub mod escape;
 pub mod expected;
-#[doc(hidden)]
 pub mod filter;
 pub mod format;
 mod hosts;
 pub mod impact;
-#[doc(hidden)]
 pub mod incidents;
 pub mod inventory;
-#[doc(hidden)]
 pub mod known_errors;
 pub mod list;
 mod messaging;
@@ -37,21 +27,16 @@ pub mod mode;
 pub mod moment;
 pub mod name;
 pub mod observation;
-#[doc(hidden)]
 pub mod procedure;
 pub mod reading;
 pub mod redundancy;
-#[doc(hidden)]
 pub mod snapshot;
 pub mod source;
 mod source_status;
-#[doc(hidden)]
 pub mod span;
 pub mod subject;
 pub mod text;
-#[doc(hidden)]
 pub mod values;
-#[doc(hidden)]
 pub mod withheld;
 pub mod words;
 
@@ -139,7 +124,6 @@ pub struct Model {
     /// What a run on this machine disturbs on purpose.
     pub expected: expected::Expected,
     /// The runs that have changed the cluster, of any operator.
-    #[doc(hidden)]
     pub runs: std::sync::Arc<[run_facts::RunFact]>,
     /// How many logins each host's node refused in the last minutes.
     pub refusals: BTreeMap<HostName, refusals::Refusals>,
@@ -154,40 +138,28 @@ pub struct Model {
     /// What the configuration files mean for clients.
     file_facts: file_facts::FileFacts,
     /// How each load balancer's counters rose in the last minutes.
-    #[doc(hidden)]
     pub counter_history: BTreeMap<HostName, haproxy_counters::CounterHistory>,
     /// The definitions that a plan restores, or why they cannot be read.
-    #[doc(hidden)]
     pub saved_definitions: Option<Result<definitions::SavedDefinitions, String>>,
     /// What a member said for a plan that migrates queues, or why none did.
-    #[doc(hidden)]
     pub declarations: Option<Result<declarations::Declarations, String>>,
     /// The migrations that a plan undoes or finishes, or why their journals cannot be used.
-    #[doc(hidden)]
     pub migrations: BTreeMap<name::RunId, Result<fate::migration::PastMigration, String>>,
     /// The absolute path of the file that a plan creates, or why it cannot.
-    #[doc(hidden)]
     pub new_file: Option<Result<String, String>>,
     /// Where the console may propose to save messages; `None` if they cannot be fetched from here.
-    #[doc(hidden)]
     pub copy_folder: Option<message::export::CopyFolder>,
     /// The export that a plan imports, or what is wrong with it.
-    #[doc(hidden)]
     pub message_file: Option<Result<message::export::ExportSummary, String>>,
     /// The body or the password that a plan sends, or why its file cannot be read.
-    #[doc(hidden)]
     pub input_file: Option<Result<withheld::Withheld<Vec<u8>>, String>>,
     /// What the configuration forbids beyond its inventory.
-    #[doc(hidden)]
     pub restrictions: mode::Restrictions,
     /// The canary's user and virtual host, if it is configured to send messages.
-    #[doc(hidden)]
     pub canary_login: Option<(text::Shown, name::VhostName)>,
     /// How the commands in advice name this cluster.
-    #[doc(hidden)]
     pub aim: aim::Aim,
     /// Who is behind each listed connection.
-    #[doc(hidden)]
     pub directory: std::sync::Arc<identity::Directory>,
 }
 
@@ -403,7 +375,6 @@ impl Model {
     }
 
     /// The reading of `host` in `map`, if it is current.
-    #[doc(hidden)]
     pub fn current<'a, T>(
         map: &'a ByHost<T>,
         host: &HostName,
@@ -414,7 +385,6 @@ impl Model {
     }
 
     /// Like `current`, but fails with the reason if there is no current reading.
-    #[doc(hidden)]
     pub fn report<'a, T>(
         map: &'a ByHost<T>,
         host: &HostName,
@@ -432,13 +402,11 @@ impl Model {
     }
 
     /// Whether the configuration lets runbooks run commands on this host.
-    #[doc(hidden)]
     pub fn takes_commands(&self, host: &inventory::HostEntry) -> bool {
         host.access != inventory::Access::None && !self.restrictions.probed.contains(&host.name)
     }
 
     /// Whether a login on this host may work. A host without systemd answers too.
-    #[doc(hidden)]
     pub fn answers_ssh(&self, host: &HostName) -> bool {
         let status = self.source(SourceKind::Services, host);
         let failure = status.and_then(|it| it.failure.as_ref());

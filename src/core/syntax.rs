@@ -3,10 +3,7 @@
 
 pub mod haproxy;
 pub mod keepalived;
-#[doc(hidden)]
 pub mod keywords;
-#[doc(hidden)]
 pub mod limits;
 pub mod rabbitmq;
-#[doc(hidden)]
 pub mod shell;

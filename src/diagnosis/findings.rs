@@ -8,24 +8,20 @@ mod applications;
 mod broker;
 mod cause;
 mod certificate;
-#[doc(hidden)]
 pub mod claims;
 mod client_remedy;
 pub mod criticals;
 mod damage;
-#[doc(hidden)]
 pub mod draft;
 pub mod expected;
 mod flow;
 mod fold;
-#[doc(hidden)]
 pub mod follow_up;
 mod footprints;
 mod front;
 mod hidden;
 mod holder;
 mod impact;
-#[doc(hidden)]
 pub mod just_before;
 mod links;
 mod migration;
@@ -37,7 +33,6 @@ mod remedy;
 mod replicas;
 mod returning;
 mod rule;
-#[doc(hidden)]
 pub mod runs;
 pub mod seen;
 mod source;
@@ -207,19 +202,16 @@ pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
     release(&drafts(model, now))
 }
 
-#[doc(hidden)]
 pub fn release(drafts: &[Draft]) -> Vec<Finding> {
     drafts.iter().map(Draft::release).collect()
 }
 
 /// The findings of `all`, before they are put into words.
-#[doc(hidden)]
 pub fn drafts(model: &Model, now: Moment) -> Vec<Draft> {
     drafts_of(model, None, now, |_| true)
 }
 
 /// What the detectors find without the rules that explain it.
-#[doc(hidden)]
 pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Draft> {
     drafts_of(model, None, now, |check| {
         check
@@ -230,7 +222,6 @@ pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Draft> {
 }
 
 /// Like `drafts`, with what earlier looks have seen: since when each finding is there, and which keep returning.
-#[doc(hidden)]
 pub fn review(model: &Model, seen: &mut Seen, now: Moment) -> Vec<Draft> {
     drafts_of(model, Some(seen), now, |_| true)
 }

@@ -17,7 +17,6 @@ mod new_queues;
 pub mod prepare;
 mod probes;
 mod recheck;
-#[doc(hidden)]
 pub mod recording;
 mod released;
 mod resuming;
@@ -59,7 +58,6 @@ use tokio::time::{Instant, sleep, sleep_until};
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// A model that knows only the configuration.
-#[doc(hidden)]
 pub fn empty_model(cluster: &Cluster) -> Model {
     let mut model = Model::new(cluster.inventory.clone());
     model.restrictions = cluster.restrictions();
@@ -94,7 +92,6 @@ impl Engine {
     }
 
     /// Like `open`, with advice that names the cluster.
-    #[doc(hidden)]
     pub fn aimed(cluster: &Cluster, aim: Aim) -> Self {
         Self::new(
             cluster,
@@ -125,7 +122,6 @@ impl Engine {
     }
 
     /// For a new engine on a simulation, whose figures never lag.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_statistics_lag(mut self) -> Self {
         if let Some(fleet) = Arc::get_mut(&mut self.fleet) {
@@ -145,13 +141,11 @@ impl Engine {
         self.fleet.awaiting(SourceKind::Statistics, wait).await;
     }
 
-    #[doc(hidden)]
     pub fn aim(&self) -> &Aim {
         &self.fleet.aim
     }
 
     /// A model that knows only the configuration, and how advice names the cluster.
-    #[doc(hidden)]
     pub fn empty_model(&self) -> Model {
         let mut model = empty_model(&self.cluster);
         model.aim = self.aim().clone();
@@ -180,7 +174,6 @@ impl Engine {
     }
 
     /// Like `plan`, with what the operator has attested, and with the plan's summary.
-    #[doc(hidden)]
     pub async fn propose(
         &self,
         action: &Action,
@@ -314,7 +307,6 @@ impl Engine {
     }
 
     /// What `route` needs to know.
-    #[doc(hidden)]
     pub async fn survey_routes(&self, vhost: &VhostName) -> Model {
         let kinds = [
             SourceKind::Management,

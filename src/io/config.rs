@@ -78,7 +78,6 @@ impl Cluster {
     }
 
     /// What its probes rule out. A login that is root, or has `sudo`, can do more than its probe.
-    #[doc(hidden)]
     pub fn restrictions(&self) -> Restrictions {
         let is_root = |host| {
             let login = self.ssh.get(host).map(|it| it.trim_start_matches("ssh://"));

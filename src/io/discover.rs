@@ -10,12 +10,10 @@ pub mod entry;
 mod forwarded;
 pub mod found;
 mod host;
-#[doc(hidden)]
 pub mod locate;
 mod lookup;
 mod surroundings;
 pub mod target;
-#[doc(hidden)]
 pub mod url;
 
 pub use api::accepts;

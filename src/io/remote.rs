@@ -15,7 +15,6 @@ mod amqp_url;
 mod api;
 pub mod backoff;
 mod channel;
-#[doc(hidden)]
 pub mod coverage;
 mod detached;
 pub(crate) mod filled;
@@ -69,7 +68,6 @@ use way::{Forward, Way};
 
 /// How long a quick command may take on a host whose SSH connection lives. A dead host is noticed
 /// sooner, because its connection ends.
-#[doc(hidden)]
 pub const SLOW_HOST: Duration = Duration::from_secs(20);
 
 /// The output lines of a command that runs until it is cancelled. The channel closes when the
@@ -83,12 +81,9 @@ pub type Printed = watch::Sender<String>;
 #[derive(Debug, Clone)]
 pub struct Watch {
     /// Their settings and routes, read again while the move runs.
-    #[doc(hidden)]
     pub topology: watch::Receiver<Arc<Topology>>,
     /// The queues in which the operator has accepted a loss.
-    #[doc(hidden)]
     pub accepted: Vec<QueueName>,
-    #[doc(hidden)]
     pub coverage: coverage::Coverage,
 }
 
@@ -232,7 +227,6 @@ pub fn links(cluster: &Cluster) -> BTreeMap<HostName, Arc<dyn Operate>> {
 }
 
 /// `links`, and one for each other host that has a node. Those carry only requests to its API and AMQP.
-#[doc(hidden)]
 pub fn with_other_nodes(
     cluster: &Cluster,
     links: &BTreeMap<HostName, Arc<dyn Operate>>,

@@ -58,7 +58,6 @@ pub fn forbid_core_dumps() -> io::Result<()> {
 }
 
 /// Allows as many open files as a fleet of clusters needs: a shell on macOS allows only 256. If the system refuses, the old limit stays.
-#[doc(hidden)]
 pub fn raise_descriptor_limit() {
     // The most that macOS grants.
     const WANTED: u64 = 10_240;

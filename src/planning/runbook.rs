@@ -4,7 +4,6 @@
 //! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`), what it requires and its planner,
 //! and its line in the table of `catalog`: copy `rename_cluster`.
 
-#[doc(hidden)]
 pub mod advice;
 pub mod arg;
 mod blast;
@@ -12,21 +11,14 @@ pub mod boot;
 mod catalog;
 pub mod checks;
 mod contained;
-#[doc(hidden)]
 pub mod departure;
 mod deploy;
-#[doc(hidden)]
 pub mod difference;
-#[doc(hidden)]
 pub mod disruption;
-#[doc(hidden)]
 pub mod draft;
-#[doc(hidden)]
 pub mod effect;
 pub mod export;
-#[doc(hidden)]
 pub mod facts;
-#[doc(hidden)]
 pub mod fence;
 pub mod fingerprint;
 pub(crate) mod forecast;
@@ -35,49 +27,37 @@ pub mod hint;
 mod judge;
 mod judgement;
 pub mod late_losses;
-#[doc(hidden)]
 pub mod loss;
 mod matches;
 mod mirror_policy;
-#[doc(hidden)]
 pub mod named_losses;
 mod names;
 pub(crate) mod next_step;
 pub mod plan;
 mod prelude;
 pub mod question;
-#[doc(hidden)]
 pub mod refused;
 mod released;
 pub mod reloads;
-#[doc(hidden)]
 pub mod remainder;
-#[doc(hidden)]
 pub mod repairs;
 mod request;
-#[doc(hidden)]
 pub mod requirements;
 pub mod rights;
 mod rotation;
-#[doc(hidden)]
 pub mod side_effects;
 pub mod spec;
-#[doc(hidden)]
 pub mod startability;
 mod steps;
-#[doc(hidden)]
 pub mod summary;
 pub mod survey;
 pub mod target;
 mod traces;
-#[doc(hidden)]
 pub mod undo;
 mod unmanaged;
-#[doc(hidden)]
 pub mod verification;
 mod volatile;
 pub mod way_back;
-#[doc(hidden)]
 pub mod written;
 
 pub use facts::{also_asks, asks_by_members, counts_messages, reads_queues};
@@ -112,26 +92,22 @@ impl Action {
 
 impl RunbookSpec {
     /// Its runbook; `None` for a spec that is not in the catalog.
-    #[doc(hidden)]
     pub fn runbook(&self) -> Option<Runbook> {
         Runbook::iter().find(|it| it.spec() == self)
     }
 }
 
 /// The questions of `route`, which is no runbook. Their answers make a `publish` without a body.
-#[doc(hidden)]
 pub fn route_spec() -> &'static RunbookSpec {
     &ROUTE
 }
 
 /// The message whose route a `publish` or the form of `route` asks for.
-#[doc(hidden)]
 pub fn message_of(action: &Action) -> Result<crate::model::fate::route_trace::Envelope, String> {
     envelope(action)
 }
 
 /// Plans `action` with what the operator has attested.
-#[doc(hidden)]
 pub fn draft(
     action: &Action,
     attested: Attestation,
@@ -155,7 +131,6 @@ pub fn draft(
 }
 
 /// Refuses an action with an empty argument, which only Rust callers and their journals can supply.
-#[doc(hidden)]
 pub fn refuse_blank(action: &Action) -> Result<(), Refused> {
     let fault = action.blank_argument();
     fault.map_or(Ok(()), |fault| {

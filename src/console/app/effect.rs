@@ -103,12 +103,10 @@ pub enum Effect {
     /// Poll the state of the members and load balancers now, but no list.
     PollMembers,
     /// Outline, start or steer a team's procedure; answered by `Msg::Procedure`.
-    #[doc(hidden)]
     Procedure(ProcedureOrder),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct ProcedureOrder(pub(crate) Order);
 
 /// A request to plan a confirmed offer again.

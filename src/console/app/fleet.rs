@@ -67,7 +67,6 @@ impl ClusterLine {
     }
 
     /// `2/3`: how many members run, of how many.
-    #[doc(hidden)]
     pub fn strength(&self) -> String {
         match self.members {
             0 => "hidden".to_owned(),

@@ -113,7 +113,6 @@ impl App {
     }
 
     /// Gives each exact name of an application a row, as scripts expect.
-    #[doc(hidden)]
     pub fn ungroup_applications(&mut self, now: Moment) {
         self.links.grouping = Grouping::Names;
         self.refresh_lists(now);

@@ -3,7 +3,6 @@
 //! it. Only `view` knows what a row looks like.
 
 mod column_choice;
-#[doc(hidden)]
 pub mod filter;
 pub mod growth;
 mod sorting;
@@ -48,17 +47,14 @@ pub trait List: fmt::Debug + Sync {
     /// Its rows, in the order of the data.
     fn open<'a>(&self, app: &'a App, at: Moment) -> Box<dyn Rows + 'a>;
     /// What can be opened from the details of `thing`, in their order.
-    #[doc(hidden)]
     fn links(&self, _app: &App, _thing: &Subject, _now: Moment) -> Vec<Subject> {
         Vec::new()
     }
     /// Whether this cluster has nothing for that column.
-    #[doc(hidden)]
     fn lacks(&self, _app: &App, _column: &str) -> bool {
         false
     }
     /// Whether its order is the news, so that the view stays at its top.
-    #[doc(hidden)]
     fn is_ranking(&self) -> bool {
         false
     }
@@ -103,7 +99,6 @@ pub trait Rows {
     /// The values of a row, in the order of the columns.
     fn cells(&self, row: usize) -> Vec<Value<'_>>;
     /// Whether each row passes this filter, or why it is invalid; `None` unless the list has its own kind of filter.
-    #[doc(hidden)]
     fn matching(&self, _filter: &str, _at: Moment) -> Option<Result<Vec<bool>, String>> {
         None
     }

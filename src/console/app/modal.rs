@@ -64,7 +64,6 @@ pub enum Modal {
     /// Like `Refused`, with keys for the runbooks that its advice names.
     Advised(Box<refusal::AdvisedRefusal>, Scroll),
     /// A team's procedure.
-    #[doc(hidden)]
     Procedure(Box<procedure::ProcedureDialog>),
 }
 

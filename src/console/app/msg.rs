@@ -98,12 +98,10 @@ pub enum Msg {
     /// News of the runs of other machines.
     HostJournals(HostJournals),
     /// News of a team's procedures.
-    #[doc(hidden)]
     Procedure(ProcedureNews),
 }
 
 #[derive(Debug, Clone)]
-#[doc(hidden)]
 pub struct ProcedureNews(pub(crate) crate::runs::procedure::dialogue::News);
 
 /// Runs as the journals on the hosts show them.
@@ -117,9 +115,7 @@ pub struct Awaited(pub(crate) Vec<SourceKind>);
 /// The answer to a request for a plan.
 #[derive(Debug, Clone)]
 pub struct Proposed {
-    #[doc(hidden)]
     pub ticket: Ticket,
-    #[doc(hidden)]
     pub answer: Box<Result<PlanOffer, Refused>>,
 }
 

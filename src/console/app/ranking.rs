@@ -183,7 +183,6 @@ fn fold(queues: Vec<Candidate<'_>>) -> Vec<Line> {
 
 impl App {
     /// The lines of the Overview, in their order.
-    #[doc(hidden)]
     pub fn leading_queues(&self) -> impl Iterator<Item = &Line> {
         self.ranking.lines.iter()
     }

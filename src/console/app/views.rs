@@ -21,7 +21,6 @@ impl Views {
     /// The same, with the deepest queues first unless the operator has chosen another order. Usage always opens with the
     /// busiest rows: yesterday's search for memory must not hide today's load.
     #[must_use]
-    #[doc(hidden)]
     pub fn deepest_first(mut self) -> Self {
         let queues = self.0.entry("queues".to_owned()).or_default();
         queues.sort.get_or_insert_with(|| "ready".to_owned());

@@ -62,19 +62,16 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     }
 
     /// Whether it stays below the others when the list is sorted by a figure.
-    #[doc(hidden)]
     fn is_remainder(_row: &Self::Row<'_>) -> bool {
         false
     }
 
     /// See `List::is_ranking`.
-    #[doc(hidden)]
     fn ranks() -> bool {
         false
     }
 
     /// See `Rows::matching`.
-    #[doc(hidden)]
     fn matching(
         _rows: &[Self::Row<'_>],
         _filter: &str,

@@ -259,7 +259,6 @@ fn with_excerpt(mut curl: Argv, file: &str, only: &[Defined]) -> Argv {
 
 /// One path segment: percent-encodes every byte except letters, digits, `-`, `_`, `.` and `~` (RFC
 /// 3986, 2.3).
-#[doc(hidden)]
 pub fn encoded(raw: &str) -> String {
     raw.bytes()
         .map(|byte| match byte {

@@ -42,7 +42,6 @@ impl Argv {
     }
 
     /// Whether both work on the same things. The text of a script may differ between releases.
-    #[doc(hidden)]
     pub fn means(&self, other: &Self) -> bool {
         let pairs = || self.words().zip(other.words());
         let before = std::iter::once("").chain(self.words());
@@ -53,7 +52,6 @@ impl Argv {
 
     /// The command for the diagnostic log. It ends with the name of its script, if it has one: the
     /// arguments of a script may be a salt, an encrypted cookie or the lines of a file.
-    #[doc(hidden)]
     pub fn logged(&self) -> String {
         let mut words = Vec::new();
         for word in self.words() {

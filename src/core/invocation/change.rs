@@ -162,7 +162,6 @@ pub enum Change {
 
 impl Change {
     /// The queue that it deletes on the condition that it is empty.
-    #[doc(hidden)]
     pub fn deletes_as_empty(&self) -> Option<(&VhostName, &QueueName)> {
         let (Self::Api {
             call: ApiCall::DeleteQueue { vhost, queue, only },

@@ -23,13 +23,11 @@ impl Salt {
     }
 
     /// The salt of probes. Everybody knows it, so its digests keep only 16 bits.
-    #[doc(hidden)]
     pub fn short() -> Self {
         Self("short".to_owned())
     }
 
     /// What `scripts/lib/digest.sh` prints for this secret.
-    #[doc(hidden)]
     pub fn digest(&self, secret: &str) -> Digest {
         let whole = Digest::of(&format!("{}{secret}", self.0));
         let last = whole.as_str().get(60..).filter(|_| *self == Self::short());
@@ -37,7 +35,6 @@ impl Salt {
             .unwrap_or(whole)
     }
 
-    #[doc(hidden)]
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -153,7 +153,6 @@ pub enum CtlVerb {
 /// The member that a command removes from the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Forgotten {
-    #[doc(hidden)]
     pub gone: NodeName,
 }
 
@@ -177,7 +176,6 @@ pub enum Growth {
 
 impl Growth {
     /// Whether something with these replicas still lacks one on `node`.
-    #[doc(hidden)]
     pub fn lacks(self, replicas: &[NodeName], node: &NodeName) -> bool {
         let is_meant = self == Self::All || replicas.len().is_multiple_of(2);
         is_meant && !replicas.contains(node)

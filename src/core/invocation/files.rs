@@ -22,7 +22,6 @@ pub enum FilePassword {
 impl ConfigKind {
     /// Formats a password for the file. HAProxy quotes like a shell; keepalived accepts only
     /// passwords that need no quotes.
-    #[doc(hidden)]
     pub fn word_of(self, password: &str) -> String {
         if self == Self::Haproxy {
             quoted(password)

@@ -13,41 +13,30 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How the name of a tap's queue begins.
-#[doc(hidden)]
 pub const TAP: &str = crate::model::vhost::TAP;
 /// What that queue holds at most.
-#[doc(hidden)]
 pub const TAP_MESSAGES: u64 = 10_000;
-#[doc(hidden)]
 pub const TAP_BYTES: u64 = 64_000_000;
 /// A tap ends after so many bytes of bodies.
-#[doc(hidden)]
 pub const TAP_OUTPUT: u64 = 256_000_000;
 
 /// A request to publish one message.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Publication {
-    #[doc(hidden)]
     pub vhost: VhostName,
-    #[doc(hidden)]
     pub exchange: String,
-    #[doc(hidden)]
     pub key: String,
     /// The queues that the plan names.
-    #[doc(hidden)]
     pub queues: Vec<QueueName>,
     /// Whether the broker returns the message even if it arrives, as it does with delayed messages and old direct replies.
     #[serde(skip)]
-    #[doc(hidden)]
     pub is_always_returned: bool,
     #[serde(skip)]
-    #[doc(hidden)]
     pub content: Withheld<Option<Content>>,
 }
 
 #[expect(missing_debug_implementations, reason = "it may hold a secret")]
 #[derive(Clone, PartialEq, Eq, Hash)]
-#[doc(hidden)]
 pub struct Content {
     pub body: Vec<u8>,
     pub headers: Keys,
@@ -58,34 +47,24 @@ pub struct Content {
 /// A request to show live messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Tap {
-    #[doc(hidden)]
     pub vhost: VhostName,
-    #[doc(hidden)]
     pub source: Bound,
-    #[doc(hidden)]
     pub feed: Feed,
     /// A topic pattern for the routing keys.
-    #[doc(hidden)]
     pub key: Option<String>,
-    #[doc(hidden)]
     pub filter: Option<String>,
     /// The ages of the filter count from then.
-    #[doc(hidden)]
     pub planned: Timestamp,
     /// 0 for no limit.
-    #[doc(hidden)]
     pub limit: u64,
-    #[doc(hidden)]
     pub duration: Duration,
     /// Its path is empty if the messages go to the operator.
-    #[doc(hidden)]
     pub file: ExportFile,
 }
 
 /// Where a tap gets its messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum Feed {
     Copies(Copies),
     Stream(StreamStart),
@@ -93,7 +72,6 @@ pub enum Feed {
 
 /// A queue of the tap's own, with copies of bindings.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Copies {
     pub queue: QueueName,
     pub bindings: Vec<BindingRow>,
@@ -111,7 +89,6 @@ pub struct Copies {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum StreamStart {
     Next,
     First,

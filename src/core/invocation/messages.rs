@@ -19,7 +19,6 @@ pub const WINDOW: usize = 25;
 
 /// How many messages a move of `count` takes at once. Each window waits for the disks of two queues,
 /// so a large move takes more, though never more than a thirtieth of all.
-#[doc(hidden)]
 pub fn window(count: u64) -> usize {
     usize::try_from(count / 30).map_or(WIDEST, |share| share.clamp(WINDOW, WIDEST))
 }
@@ -129,7 +128,6 @@ pub struct MessageMove {
 }
 
 /// The last line of a replay, after which the source has `returned` messages again.
-#[doc(hidden)]
 pub fn replayed(moved: u64, returned: u64) -> String {
     match returned {
         0 => format!("Replayed {moved}.\n"),
@@ -140,7 +138,6 @@ pub fn replayed(moved: u64, returned: u64) -> String {
 
 impl MessageMove {
     /// Whether each message names its own destination. A scan that publishes nothing looks the same.
-    #[doc(hidden)]
     pub fn is_replay(&self) -> bool {
         !matches!(self.to, Destination::Queue(_))
     }
@@ -161,7 +158,6 @@ impl MessageMove {
     }
 
     /// The same; `None` without such a line.
-    #[doc(hidden)]
     pub fn reported_left(output: &[Shown]) -> Option<u64> {
         let left = |line: &Shown| {
             let (moved, count) = line.raw().split_once(" moved")?.0.split_once(" of ")?;
@@ -238,7 +234,6 @@ impl MessageCall {
     }
 
     /// The messages that it takes from one place to another. Only such a call can be half done.
-    #[doc(hidden)]
     pub fn taken(&self) -> Option<&MessageMove> {
         match self {
             Self::Move(call) => Some(call),
@@ -254,7 +249,6 @@ impl MessageCall {
     }
 
     /// The same call for only the `rest` of those messages.
-    #[doc(hidden)]
     #[must_use]
     pub fn only_for(&self, rest: MessageMove) -> Self {
         let mut call = self.clone();

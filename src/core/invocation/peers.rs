@@ -20,7 +20,6 @@ pub struct Peer {
 
 impl Peer {
     /// The other nodes, with the ports that their peers must be able to reach.
-    #[doc(hidden)]
     pub fn all(inventory: &Inventory, of: &HostEntry) -> Vec<Self> {
         let amqp = &inventory.amqp;
         let usual = if amqp.tls == AmqpTls::Always {

@@ -155,7 +155,6 @@ impl ChangeLog {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The applications that consumed from this queue at the last look, as far as they give their names.
     fn named_consumers(&self, row: &QueueRow) -> Vec<ApplicationName> {

@@ -2,15 +2,12 @@
 
 pub mod canary;
 pub mod certificate;
-#[doc(hidden)]
 pub mod file_facts;
-#[doc(hidden)]
 pub mod haproxy_counters;
 pub mod haproxy_state;
 pub mod haproxy_stats;
 pub mod ports;
 pub mod reachability;
-#[doc(hidden)]
 pub mod scenario;
 pub mod server_mapping;
 mod side_proxies;

@@ -6,15 +6,11 @@ pub mod capability;
 pub mod data_directory;
 mod maintenance;
 pub mod node;
-#[doc(hidden)]
 pub mod node_release;
 pub mod partition;
 pub mod refused_logins;
-#[doc(hidden)]
 pub mod releases;
-#[doc(hidden)]
 pub mod removed_settings;
-#[doc(hidden)]
 pub mod run_facts;
 pub mod shutdown;
 pub mod upgrade_paths;

@@ -92,7 +92,6 @@ pub struct Startup<'m> {
 
 impl Model {
     /// The entry point for questions about the start of `program` on `host`.
-    #[doc(hidden)]
     pub fn start_of<'m>(
         &'m self,
         host: &'m HostEntry,

@@ -1,7 +1,6 @@
 //! What the hosts report about themselves: addresses, services, firewalls, rights and logs.
 
 pub mod firewall;
-#[doc(hidden)]
 pub mod installation;
 pub mod log;
 pub mod services;

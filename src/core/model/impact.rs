@@ -96,7 +96,6 @@ impl Model {
     }
 
     /// Like `all_queues`, but a user who sees only its own virtual hosts gets all queues of those.
-    #[doc(hidden)]
     pub fn own_queues(&self, now: Moment) -> Result<&QueuePage, String> {
         let (page, _) = self.listed_queues(now)?;
         if !self.sees_members() && page.total == Some(page.rows.len() as u64) {
@@ -159,14 +158,12 @@ impl Model {
     }
 
     /// The classic queues that have no usable copy but on these nodes.
-    #[doc(hidden)]
     pub fn only_copies(&self, nodes: &BTreeSet<NodeName>, now: Moment) -> Vec<&QueueRow> {
         let rows = self.queue_rows(now).0.iter();
         rows.filter(|row| is_only_on(row, nodes)).collect()
     }
 
     /// The queues and streams that the removal of `node` deletes.
-    #[doc(hidden)]
     pub fn deleted_with(&self, node: &NodeName, now: Moment) -> Vec<&QueueRow> {
         let gone = [node.clone()].into_set();
         let rows = self.queue_rows(now).0.iter();
@@ -366,7 +363,6 @@ pub(super) fn is_only_copy(row: &QueueRow, gone: &BTreeSet<NodeName>) -> bool {
 }
 
 /// A quorum queue or a stream whose replicas are not listed, as in its first seconds.
-#[doc(hidden)]
 pub fn is_unplaced(row: &QueueRow) -> bool {
     matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream)) && row.members.is_empty()
 }

@@ -1,7 +1,6 @@
 //! Owns what the operator declared: the hosts, what runs on each, the VIP. Plain data from the
 //! configuration, without secrets.
 
-#[doc(hidden)]
 pub mod amqp_route;
 
 use super::front::Front;

@@ -86,7 +86,6 @@ impl Tally {
     }
 
     /// The sum of the known parts, unless all are missing.
-    #[doc(hidden)]
     pub fn at_least(self) -> Option<u64> {
         (self.missing == 0 || self.missing < self.summands).then_some(self.known)
     }
@@ -149,7 +148,6 @@ impl super::Model {
         }
     }
 
-    #[doc(hidden)]
     pub fn drop_client_lists(&mut self, most: usize) {
         short(&mut self.connections, most);
         short(&mut self.channels, most);

@@ -29,7 +29,6 @@ pub enum AccessRule {
 /// How a person is asked for a confirmation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[doc(hidden)]
 pub enum ConfirmRule {
     /// By the harm that the checks have found.
     #[default]
@@ -40,7 +39,6 @@ pub enum ConfirmRule {
 
 /// What the configuration rules out.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Restrictions {
     /// The hosts whose login has only the probe.
     pub probed: BTreeSet<HostName>,

@@ -277,7 +277,6 @@ pub struct Stamp(Box<str>);
 
 impl Stamp {
     /// The path of the copy of a folder that a host has named.
-    #[doc(hidden)]
     pub fn copy_of(&self, folder: &Shown) -> String {
         format!("{}.bak-{}", folder.raw(), self.as_str())
     }
@@ -337,7 +336,6 @@ text_like!(Digest);
 mod digest;
 mod run;
 mod service;
-#[doc(hidden)]
 pub use digest::Duplicates;
 pub use digest::{Digest, MessageDigest};
 pub use run::RunId;

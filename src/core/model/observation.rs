@@ -177,7 +177,6 @@ impl FailureKind {
         matches!(self, Self::Unauthorized | Self::Forbidden | Self::Secret)
     }
 
-    #[doc(hidden)]
     pub fn is_of_probe(self) -> bool {
         matches!(self, Self::Probe | Self::OutdatedProbe)
     }
@@ -246,7 +245,6 @@ impl SourceFailure {
     }
 
     /// A failure at `place`, which findings may group with the same failure elsewhere.
-    #[doc(hidden)]
     pub fn at(kind: FailureKind, place: &str, words: &str) -> Self {
         Self {
             message: Shown::placed(place, words),
@@ -255,7 +253,6 @@ impl SourceFailure {
     }
 
     /// Whether TLS failed on the dates of the server's certificate.
-    #[doc(hidden)]
     pub fn is_of_lapse(&self) -> bool {
         Lapse::of(self.message.as_str()).is_some()
     }

@@ -70,7 +70,6 @@ impl<T, const MOST: usize> OfFew<T, MOST> {
     }
 
     /// Lifts the limit, for a model that lives as long as one plan, or for things that are few.
-    #[doc(hidden)]
     pub fn keep_all(&mut self) {
         self.1 = usize::MAX;
     }
@@ -185,7 +184,6 @@ impl<T> Reading<T> {
     }
 
     /// The current answer of this kind of source, or why there is none.
-    #[doc(hidden)]
     pub fn known(&self, kind: super::source::SourceKind, now: Moment) -> Result<&T, String> {
         self.current(now, kind.spec().fresh)
             .ok_or_else(|| self.absence(now))
@@ -218,7 +216,6 @@ impl<T> Reading<T> {
     }
 
     /// When the query for the last good value began.
-    #[doc(hidden)]
     pub fn asked_at(&self) -> Option<Moment> {
         self.seen_at().map(|at| at.earlier(self.0.took))
     }

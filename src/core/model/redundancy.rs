@@ -82,7 +82,6 @@ impl Model {
     }
 
     /// Whether this is one broker with nothing in front of it, which was never meant to be redundant.
-    #[doc(hidden)]
     pub fn is_single_broker(&self) -> bool {
         let inventory = &self.inventory;
         let has_front = inventory.balancers().next().is_some() || !inventory.vips.is_empty();

@@ -1,7 +1,6 @@
 //! Owns the kinds of query, each with the type of its answer. To add a source, this file, `table` and
 //! `readings` are the only ones of `model` to change.
 
-#[doc(hidden)]
 pub mod admission;
 pub mod adverts;
 pub mod boot;
@@ -10,20 +9,16 @@ pub mod config_files;
 pub mod cookie;
 pub mod files;
 mod firewall;
-#[doc(hidden)]
 pub mod listeners;
-#[doc(hidden)]
 pub mod load;
 pub mod logs;
 pub mod machine;
 pub mod packages;
 mod readings;
 mod running_nodes;
-#[doc(hidden)]
 pub mod sessions;
 pub mod settings;
 mod spec;
-#[doc(hidden)]
 pub mod start_report;
 mod table;
 mod usual;

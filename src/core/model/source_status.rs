@@ -32,7 +32,6 @@ pub struct SourceStatus {
     pub mute_since: Option<Moment>,
 }
 
-#[doc(hidden)]
 impl Model {
     /// How long a slow answer counts. An overloaded broker gives some quick ones in between.
     pub const DELAY_MEMORY: Duration = Duration::from_secs(90);
@@ -80,7 +79,6 @@ impl Model {
 
 impl SourceStatus {
     /// Whether the last attempt, however it ended, still tells how things are.
-    #[doc(hidden)]
     pub fn is_recent(&self, now: Moment) -> bool {
         now.since(self.attempted_at) <= self.source.kind.spec().fresh + grace(self.took)
     }

@@ -65,7 +65,6 @@ impl Shown {
     }
 
     /// The parts that `placed` was given, safe to show. Any other text has an empty place.
-    #[doc(hidden)]
     pub fn place_and_words(&self) -> (&str, &str) {
         let text = self.as_str();
         let end = match &self.0 {

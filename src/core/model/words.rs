@@ -40,7 +40,6 @@ pub fn count(number: impl TryInto<u64>, thing: &str) -> String {
 
 /// The name that a mistyped one probably means: it differs only in case, or by few keystrokes, or
 /// contains what was typed.
-#[doc(hidden)]
 pub fn nearest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let typed = typed.to_lowercase();
     let most = (typed.chars().count() / 3).clamp(1, 4);

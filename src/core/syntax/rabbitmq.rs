@@ -1,7 +1,6 @@
 //! Owns the language of rabbitmq.conf (the cuttlefish grammar): one `key = value` per line, and
 //! comments that start with `#`.
 
-#[doc(hidden)]
 pub mod values;
 
 /// The placeholder for a value that was redacted on its host.

@@ -206,7 +206,6 @@ fn add_error(known: &mut Draft, model: &Model, error: &ClientError, severity: Se
 }
 
 /// The id of the finding that reports an error with these words.
-#[doc(hidden)]
 pub fn id_for_error(words: &str) -> Option<&'static str> {
     Reason::of_quote(words).map(|reason| rule_for(reason).id())
 }

@@ -134,7 +134,6 @@ impl Finding {
     }
 
     /// Whether it only says what happened lately, or what rmqtop does not look at.
-    #[doc(hidden)]
     pub fn is_note(&self) -> bool {
         Rule::from_id(&self.id).is_note(self.severity)
     }
@@ -158,7 +157,6 @@ impl Finding {
     }
 
     /// The draft among `known` that it was made from, unless a caller has built or changed it.
-    #[doc(hidden)]
     pub fn draft_in<'d>(&self, known: &'d [Draft]) -> Cow<'d, Draft> {
         let alike = |draft: &&Draft| draft.id() == self.id && draft.subject == self.subject;
         let own = known.iter().filter(alike).find(|draft| {
@@ -176,7 +174,6 @@ impl Finding {
     }
 
     /// A caller's finding as a draft. Its sentences are taken as they stand: each cause is known, and has no step.
-    #[doc(hidden)]
     pub fn to_draft(&self) -> Draft {
         let root = self.consequence_of.clone();
         let (rule, subject) = (Rule::from_id(&self.id), self.subject.clone());

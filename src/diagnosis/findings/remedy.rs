@@ -20,7 +20,6 @@ pub struct Remedy {
     /// The manual step that does the same, where only its check knows that.
     pub(super) by_hand: Option<String>,
     /// What its form starts with, if that does not follow from the finding's subject.
-    #[doc(hidden)]
     pub answers: Vec<(&'static str, String)>,
 }
 
@@ -46,7 +45,6 @@ impl Remedy {
     }
 
     /// What a key for it plans.
-    #[doc(hidden)]
     pub fn suggestion(&self) -> &Suggestion {
         &self.command
     }
@@ -87,7 +85,6 @@ impl From<Runbook> for Remedy {
     }
 }
 
-#[doc(hidden)]
 impl From<Suggestion> for Remedy {
     fn from(command: Suggestion) -> Self {
         Self {

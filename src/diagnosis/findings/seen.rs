@@ -95,7 +95,6 @@ impl Seen {
         }
     }
 
-    #[doc(hidden)]
     pub fn record(&mut self, findings: &mut [Draft], now: Timestamp) {
         // Whole seconds, as everywhere in the JSON.
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);

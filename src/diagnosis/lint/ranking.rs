@@ -6,7 +6,6 @@ use crate::findings::Severity;
 use crate::model::collections::Ordered;
 use std::collections::BTreeMap;
 
-#[doc(hidden)]
 impl Linted {
     /// The defects, worst first, each with the places on other hosts that have the same.
     pub fn grouped(&self) -> Vec<(&Defect, Vec<String>)> {

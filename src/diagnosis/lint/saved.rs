@@ -8,7 +8,6 @@ use crate::input::Text;
 
 impl Linted {
     /// Checks local files, each with its name.
-    #[doc(hidden)]
     pub fn of_saved(files: Vec<(String, Text)>) -> Self {
         let (mut sources, mut defects) = (Vec::new(), Vec::new());
         for (

@@ -142,7 +142,6 @@ impl Engine {
     }
 
     /// Closes a run on this machine, also one of which only the hosts have the newest journal.
-    #[doc(hidden)]
     pub async fn abandon(&self, seen: &RunRecord) -> Result<(), String> {
         let failed = |error: StartError| format!("failed to {error}");
         let run = &seen.run;

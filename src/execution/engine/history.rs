@@ -28,7 +28,6 @@ const LIMIT: Duration = Duration::from_secs(200);
 /// An incident may begin before the time in question, and end after it.
 const MARGIN: SignedDuration = SignedDuration::from_hours(1);
 
-#[doc(hidden)]
 impl Engine {
     /// The output of a search, and what it says about the host's logs.
     pub async fn search_logs(

@@ -109,7 +109,6 @@ impl Reader {
     }
 }
 
-#[doc(hidden)]
 impl Engine {
     /// A colleague may call the cluster by another name, and a load balancer may serve several clusters.
     fn as_ours(&self, mut record: RunRecord) -> Option<RunRecord> {

@@ -22,7 +22,6 @@ const PORT_LIMIT: Duration = Duration::from_secs(5);
 
 impl Engine {
     /// The folder for copies of purged messages, if the AMQP port of a running member is open to this machine.
-    #[doc(hidden)]
     pub fn copy_folder(&self, model: &Model) -> impl Future<Output = Option<CopyFolder>> + use<> {
         let members = model.nodes(crate::clock::now()).into_iter();
         let mut members = members

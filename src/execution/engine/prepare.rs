@@ -288,7 +288,6 @@ impl StartError {
 }
 
 /// `user@machine`, for locks and journals.
-#[doc(hidden)]
 pub fn who() -> String {
     let user = user(|name| std::env::var(name).ok(), own_name);
     format!("{user}@{}", system::machine_name())

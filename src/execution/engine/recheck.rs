@@ -11,7 +11,6 @@ use crate::runbook::{self, fingerprint};
 use crate::runs::offer::{Origin, PlanOffer, PlanRequest, Resumption};
 use std::sync::Arc;
 
-#[doc(hidden)]
 impl Engine {
     /// Plans `action` from fresh observations.
     pub async fn offer(

@@ -118,7 +118,6 @@ impl Engine {
     }
 
     /// Like `rights`, with what follows from them for each runbook.
-    #[doc(hidden)]
     pub async fn rights_and_runbooks(&self) -> (Vec<Part>, Vec<Standing>) {
         let polled =
             |kind: SourceKind| kind == SourceKind::User || kind.spec().demand == Demand::Always;

@@ -49,7 +49,6 @@ impl RunHandle {
     }
 
     /// The same; `show` gets the messages that a tap sees meanwhile.
-    #[doc(hidden)]
     pub async fn next_with(&mut self, mut show: impl FnMut(&Tapped)) -> Option<RunEvent> {
         loop {
             match self.news.recv().await? {
@@ -164,7 +163,6 @@ impl Engine {
     }
 
     /// Like `resume`, but only for the steps before `until`.
-    #[doc(hidden)]
     pub fn resume_until(
         &self,
         record: RunRecord,

@@ -49,7 +49,6 @@ impl Controller {
         self.raise(Stop::AfterStep);
     }
 
-    #[doc(hidden)]
     pub fn requested(&self) -> Stop {
         *self.sender.borrow()
     }

@@ -5,7 +5,6 @@
 
 mod audit;
 pub mod copy;
-#[doc(hidden)]
 pub mod procedure;
 mod reader;
 mod released;

@@ -91,7 +91,6 @@ impl StateDir {
     }
 
     /// One journal per procedure; it exists once one has run.
-    #[doc(hidden)]
     pub fn procedures(&self) -> PathBuf {
         self.root.join("procedures")
     }

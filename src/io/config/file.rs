@@ -8,7 +8,6 @@ mod haproxy;
 mod host;
 mod judged;
 mod machines;
-#[doc(hidden)]
 pub mod procedure;
 mod words;
 

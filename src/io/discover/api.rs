@@ -223,7 +223,6 @@ pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) ->
 }
 
 /// Whether the API accepts a login; `None` if it does not say in time.
-#[doc(hidden)]
 pub async fn accepts(
     target: &ApiTarget,
     access: &ApiAccess,

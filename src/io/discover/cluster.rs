@@ -94,7 +94,6 @@ pub async fn find(start: &Start) -> Result<Discovered, FindError> {
 }
 
 /// The cluster of a management API as the target's own login sees it, and the names of its members.
-#[doc(hidden)]
 pub async fn by_url(target: &ApiTarget) -> Result<(Discovered, BTreeSet<NodeName>), FindError> {
     let (user, access) = (
         target.user.as_deref().unwrap_or("guest"),

@@ -149,7 +149,6 @@ pub fn into_text(
 }
 
 /// A cluster's own name as one that needs no quoting in a shell.
-#[doc(hidden)]
 pub fn plain_name(own: &str) -> String {
     let own = own.split('@').next_back().unwrap_or_default();
     let plain = own.replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
@@ -161,7 +160,6 @@ pub fn plain_name(own: &str) -> String {
 
 /// The table `amqp` that follows a new entry which was found by `url`. The TLS of a URL holds for AMQP
 /// too, which gets the same password.
-#[doc(hidden)]
 pub fn amqp_table(url: &BrokerUrl, found: &Discovered, choices: &Choices) -> String {
     let name = toml_edit::Key::new(&choices.name).to_string();
     let mut lines = vec![format!("\n[clusters.{name}.amqp]")];

@@ -7,7 +7,6 @@ use std::time::Duration;
 const LOOKUP_LIMIT: Duration = Duration::from_secs(3);
 
 /// The addresses of a host; none if its name does not resolve in time.
-#[doc(hidden)]
 pub async fn addresses_of(host: &str) -> Vec<IpAddr> {
     let found = tokio::time::timeout(LOOKUP_LIMIT, tokio::net::lookup_host((host, 0))).await;
     let found = found.ok().and_then(Result::ok).into_iter().flatten();

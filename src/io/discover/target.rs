@@ -97,7 +97,6 @@ impl Target {
 
     /// The URL, if a target is meant as one: it has a scheme other than `ssh`, or else a port, which
     /// `ssh` takes only after its scheme.
-    #[doc(hidden)]
     pub fn url(text: &str) -> Result<Option<BrokerUrl>, TargetError> {
         let parsed = text.parse::<BrokerUrl>();
         if text.trim().starts_with("ssh://") {
@@ -197,7 +196,6 @@ impl fmt::Display for Destination {
 }
 
 /// A host name without its domain; an IP address is returned unchanged.
-#[doc(hidden)]
 pub fn short(host: &str) -> &str {
     if host.parse::<IpAddr>().is_ok() {
         return host;

@@ -18,7 +18,6 @@ use crate::model::name::VhostName;
     "{api} is the management API of another broker than {amqp}; give the right one with --url, and the AMQP address \
      with --amqp-url"
 )]
-#[doc(hidden)]
 pub struct OtherBroker {
     api: String,
     amqp: String,
@@ -26,7 +25,6 @@ pub struct OtherBroker {
 
 /// Fails if an AMQP URL names the cluster, and the API of `host` is shown to be another's. The login is to `vhost`
 /// unless the URL has one.
-#[doc(hidden)]
 pub async fn confirm_api(
     cluster: &Cluster,
     host: &HostEntry,

@@ -6,7 +6,6 @@ mod connection;
 mod deletion;
 mod destinations;
 mod detours;
-#[doc(hidden)]
 pub mod file;
 mod identity;
 mod importing;

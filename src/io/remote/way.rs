@@ -76,7 +76,6 @@ pub trait Forward: Send + Sync {
 #[derive(Debug, Clone, Default)]
 pub struct Way(Vec<Arc<dyn Observe>>);
 
-#[doc(hidden)]
 impl Way {
     /// The route to the ports of `host`.
     pub fn to(

@@ -13,7 +13,6 @@ const AFTER_THE_RUSH: Duration = Duration::from_millis(150);
 
 /// The moments at which periodic work is done.
 #[derive(Debug, Clone, Copy)]
-#[doc(hidden)]
 pub struct Beat {
     first: Instant,
 }

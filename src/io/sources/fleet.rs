@@ -67,10 +67,8 @@ pub struct Fleet {
     secrets: Secrets,
     pending: Pending,
     /// How advice names the cluster. It is here because callers build an `Engine` from its fields.
-    #[doc(hidden)]
     pub aim: Aim,
     /// How old the brokers' figures of a queue may be.
-    #[doc(hidden)]
     pub statistics_lag: Duration,
 }
 
@@ -294,13 +292,11 @@ impl Fleet {
     }
 
     /// The kinds of sources that surveys are waiting for.
-    #[doc(hidden)]
     pub fn pending(&self) -> Vec<SourceKind> {
         self.pending.kinds()
     }
 
     /// The management API that its sources share.
-    #[doc(hidden)]
     pub fn api(&self) -> &Api {
         &self.api
     }
@@ -365,13 +361,11 @@ impl Fleet {
     }
 
     /// Finds a member to ask for its samples.
-    #[doc(hidden)]
     pub async fn samples(&self) -> Result<SampleReader, SourceFailure> {
         SampleReader::open(Arc::clone(&self.api)).await
     }
 
     /// Finds a member to ask about the side effects of a plan.
-    #[doc(hidden)]
     pub async fn exposure(&self) -> Result<ExposureReader, SourceFailure> {
         ExposureReader::open(Arc::clone(&self.api)).await
     }
@@ -405,7 +399,6 @@ impl Fleet {
     }
 
     /// Like `definitions`, from the management API, and as far as its user may read them.
-    #[doc(hidden)]
     pub async fn readable_definitions(
         &self,
         node: &NodeName,

@@ -94,7 +94,6 @@ impl Runbook {
     }
 }
 
-#[doc(hidden)]
 impl Action {
     /// The action without its later options; never `Extended`.
     pub fn base(&self) -> &Self {

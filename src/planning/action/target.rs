@@ -97,7 +97,6 @@ impl Action {
         clippy::wildcard_enum_match_arm,
         reason = "most actions take no messages"
     )]
-    #[doc(hidden)]
     pub fn source_queues(&self) -> &[QueueName] {
         match self.base() {
             Self::QueueLook { queue, .. } | Self::QueueExport { queue, .. } => {
@@ -116,7 +115,6 @@ impl Action {
         clippy::wildcard_enum_match_arm,
         reason = "most actions take no messages"
     )]
-    #[doc(hidden)]
     pub fn takes_all(&self) -> bool {
         match self.base() {
             Self::QueueMove { which, .. }
@@ -160,7 +158,6 @@ impl Action {
 
     /// The virtual host that it names, which must exist.
     #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
-    #[doc(hidden)]
     pub fn vhost(&self) -> Option<&VhostName> {
         match self.base() {
             // Its journal knows the virtual host.

@@ -9,7 +9,6 @@ use crate::model::name::NodeName;
 use std::fmt::Display;
 
 /// Like `format!`. A positional argument that is a `Suggestion` or an `Advice` keeps its runbooks.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! advice {
     ($words:literal $(,)?) => {
@@ -121,7 +120,6 @@ pub struct Suggestion {
     needs_form: bool,
 }
 
-#[doc(hidden)]
 impl Runbook {
     /// The start of a command.
     pub fn command(self) -> Suggestion {

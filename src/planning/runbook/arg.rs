@@ -3,7 +3,6 @@
 
 mod asking;
 mod blank;
-#[doc(hidden)]
 pub mod fields;
 
 pub use asking::Asking;

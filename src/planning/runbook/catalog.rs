@@ -50,7 +50,6 @@ macro_rules! runbooks {
                 &self.entry().spec
             }
 
-            #[doc(hidden)]
             pub fn requirements(self) -> &'static Requirements {
                 &self.entry().requirements
             }

@@ -232,15 +232,12 @@ checks! {
     FRONT_SERVES "P69" Forbids(MEND) "HAProxy works on the host that takes the VIP" => by_runbook;
     VIP_READY "P70" Forbids(MEND) "another host can take the VIP" => by_runbook;
     /// By the forecast of the steps. Shown only if it fails.
-    #[doc(hidden)]
     PATH_OPEN "P144" Forbids(MEND) "clients can connect after every step" => by_runbook;
     /// Shown only if it fails.
-    #[doc(hidden)]
     COORDINATOR_KEPT "P146" Forbids(MEND) "the other members have the stream coordinator" => by_runbook;
     /// By greeting its ports. Shown only if it fails.
     STANDBY_SERVES "P170" Forbids(MEND) "the host that takes the VIP answers on every port that clients use" => by_runbook;
     /// For a resume. Shown only if it fails.
-    #[doc(hidden)]
     NEXT_STEP "P145" Warns "the conditions of the next step hold" => by_runbook;
     SERVERS_SETTABLE "P65" Forbids(GRANT) "every running load balancer accepts commands" => by_runbook;
     NO_STRANGER "P66" Forbids(CHECK_NODE) "the server is a member of this cluster" => by_runbook;

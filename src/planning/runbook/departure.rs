@@ -207,7 +207,6 @@ impl Step {
         !self.already.is_empty() && proof.all(|question| question.evaluate(model, now).holds())
     }
 
-    #[doc(hidden)]
     pub fn removes_votes(&self) -> bool {
         matches!(
             &self.change,

@@ -71,7 +71,6 @@ fn of_deleted_vhost(plan: &Plan, model: &Model) -> Vec<Disruption> {
 }
 
 impl Plan {
-    #[doc(hidden)]
     pub fn deleted_vhost(&self) -> Option<&VhostName> {
         self.action
             .vhost()

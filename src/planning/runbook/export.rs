@@ -231,7 +231,6 @@ pub fn plan_script(plan: &Plan, ways: Ways<'_>) -> String {
 }
 
 /// Like `plan_script`, with rmqtop commands that name their cluster.
-#[doc(hidden)]
 pub fn aimed_script(plan: &Plan, ways: Ways<'_>, aim: &Aim) -> String {
     let mut text = Written::default();
     text.line("#!/bin/sh");

@@ -92,7 +92,6 @@ pub fn moved(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
 }
 
 /// The differences between two bases that matter to `action`.
-#[doc(hidden)]
 pub fn changes(
     action: &Action,
     inventory: &Inventory,
@@ -108,7 +107,6 @@ pub fn changes(
 
 /// A basis as plans and journals store it. This is its only reader; the lines are a released format.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Basis<'a> {
     /// The metadata store and the members.
     cluster: BTreeMap<&'a str, &'a str>,
@@ -148,7 +146,6 @@ impl<'a> Basis<'a> {
 }
 
 /// The lines in which two bases differ.
-#[doc(hidden)]
 pub fn differences(before: &[String], after: &[String]) -> Vec<String> {
     let (before, after) = (Basis::read(before), Basis::read(after));
     let (mut words, mut doubts) = (Vec::new(), Vec::new());

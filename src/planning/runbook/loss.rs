@@ -30,7 +30,6 @@ impl Consent {
 
 impl Plan {
     /// The consent with which it was made.
-    #[doc(hidden)]
     pub fn consent(&self) -> Consent {
         if self.accepts_loss() {
             Consent::Given

@@ -11,7 +11,6 @@ use crate::model::message::choice::FilterError;
 /// The most messages that a look shows.
 const MOST_SHOWN: u64 = 100;
 
-#[doc(hidden)]
 impl Plan {
     fn searches(&self) -> impl Iterator<Item = (&MessageScan, &str)> {
         let calls = self.steps.iter().filter_map(Step::message_call);

@@ -179,7 +179,6 @@ pub(super) fn aiming(model: &Model, goal: impl Into<Advice>) -> Advice {
     )
 }
 
-#[doc(hidden)]
 impl Refused {
     /// The same refusal, with advice that leads somewhere.
     #[must_use]

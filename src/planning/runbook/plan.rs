@@ -106,14 +106,12 @@ impl Plan {
     }
 
     /// Whether it was confirmed with the warning that only this machine is locked.
-    #[doc(hidden)]
     pub fn has_local_lock(&self) -> bool {
         self.preflight.iter().any(|it| it.id == HOSTS_LOCKED.id)
     }
 
     /// Whether any member can carry out this step. A migration must go on when its own is lost, because
     /// clients wait for its end.
-    #[doc(hidden)]
     pub fn is_portable(&self, step: &Step) -> bool {
         matches!(
             self.action.base(),
@@ -137,13 +135,11 @@ impl Plan {
     }
 
     /// A tap takes no lock, and keeps no other run waiting.
-    #[doc(hidden)]
     pub fn is_tap(&self) -> bool {
         matches!(self.action, Action::Tap(_))
     }
 
     /// Why it cannot be resumed, whatever its journal says.
-    #[doc(hidden)]
     pub fn unrepeatable(&self) -> Option<&'static str> {
         let sets_password = |step: &Step| matches!(&step.change, Some(Change::Api { call, .. }) if call.request().password.is_some_and(|it| !it.is_kept));
         [
@@ -214,7 +210,6 @@ pub struct Preflight {
     pub evidence: Vec<String>,
 }
 
-#[doc(hidden)]
 impl Preflight {
     /// Whether the operator need not read it.
     pub fn is_quiet(&self) -> bool {
@@ -292,7 +287,6 @@ pub struct Step {
 
 impl Step {
     /// The queues that it migrates.
-    #[doc(hidden)]
     pub fn migrates(&self) -> Option<&Migration> {
         let Some(Change::Messages {
             call: MessageCall::Migrate(call),
@@ -313,7 +307,6 @@ impl Step {
     }
 
     /// What it does over AMQP.
-    #[doc(hidden)]
     pub fn message_call(&self) -> Option<&MessageCall> {
         let Some(Change::Messages { call, .. }) = &self.change else {
             return None;

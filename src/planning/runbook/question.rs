@@ -489,7 +489,6 @@ questions! { model, now;
 
 impl Question {
     /// Judges the question by the model.
-    #[doc(hidden)]
     pub fn evaluate(&self, model: &Model, now: Moment) -> Judgement {
         self.judge(model, now).unwrap_or_else(unknown)
     }

@@ -113,7 +113,6 @@ impl RunbookSpec {
 }
 
 impl Action {
-    #[doc(hidden)]
     pub fn requirements(&self) -> &'static Requirements {
         Runbook::from(self).requirements()
     }

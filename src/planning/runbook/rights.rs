@@ -26,7 +26,6 @@ pub fn denied(action: &Action, model: &Model) -> Option<String> {
 }
 
 /// Why no action of this runbook is possible with this configuration and this user.
-#[doc(hidden)]
 pub fn unavailable(spec: &RunbookSpec, model: &Model) -> Option<String> {
     let has_no_login =
         model.restrictions.probed.is_empty() && spec.runbook()?.requirements().runs_commands();
@@ -51,7 +50,6 @@ pub fn lacks_ssh(spec: &RunbookSpec, model: &Model) -> Option<String> {
 }
 
 /// A no if the access to the hosts rules the runbook out.
-#[doc(hidden)]
 pub fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Judgement> {
     let mut hosts = model.inventory.hosts.iter();
     if runbook.spec().is_advice || hosts.any(|it| model.takes_commands(it)) {
@@ -72,7 +70,6 @@ pub fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Judgement> {
 }
 
 /// Why a configuration with a probe changes nothing through the API either.
-#[doc(hidden)]
 pub fn watch_only() -> Judgement {
     no("your configuration has a probe, which only watches")
         .instead("to allow the runbooks that need no SSH, set `api_changes = true` for the cluster")
@@ -147,7 +144,6 @@ fn lacks_sudo(tools: &[Tool], host: &HostEntry, model: &Model) -> Option<String>
 }
 
 /// The runbooks of one family.
-#[doc(hidden)]
 pub fn family(group: Group) -> impl Iterator<Item = Runbook> {
     Runbook::iter().filter(move |it| it.spec().group == group)
 }
@@ -183,7 +179,6 @@ pub fn for_family(group: Group, host: &HostEntry) -> Programs {
 }
 
 /// The programs without which the runbook cannot work on this host.
-#[doc(hidden)]
 pub fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
     let Some(tools) = runbook.requirements().tools else {
         return Programs::new();
@@ -194,7 +189,6 @@ pub fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
 }
 
 /// The programs that a plan needs on a host itself, up to a step that installs packages there.
-#[doc(hidden)]
 pub fn programs_of(plan: &Plan, host: &HostEntry) -> Programs {
     let containers = &host.services.containers;
     let changes = plan.steps.iter().filter(|step| step.host == host.name);

@@ -235,7 +235,6 @@ impl RunbookSpec {
     }
 
     /// A rank after all of `rank`, if the text is a mistyped name or a mistyped word of its own name.
-    #[doc(hidden)]
     pub fn typo_rank(&self, typed: &str) -> Option<u8> {
         let names = self.known_as.iter().copied().chain([self.name]);
         let names = names.chain(self.name.split('-'));

@@ -8,7 +8,6 @@ use crate::invocation::release::ReleaseVerb;
 use crate::invocation::{Forgotten, UpgradeVerb};
 use crate::model::run_facts::{Condition, Part};
 
-#[doc(hidden)]
 impl Step {
     /// The member to which it belongs; `None` for a step about the whole cluster.
     pub(super) fn member(&self) -> Option<&NodeName> {

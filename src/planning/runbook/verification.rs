@@ -247,7 +247,6 @@ impl Question {
     }
 
     /// What a verification says if this question of it stays open.
-    #[doc(hidden)]
     pub fn unverified(&self, why: &str) -> String {
         let subject = if matches!(self, Self::PathOpen | Self::PortsAnswer { .. }) {
             "the clients' path is"
@@ -266,7 +265,6 @@ impl Question {
 
 impl Step {
     /// Whether it is the verification at the end of a run, or of a member's turn.
-    #[doc(hidden)]
     pub fn is_verification(&self) -> bool {
         self.after.iter().any(|question| {
             matches!(

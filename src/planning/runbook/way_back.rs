@@ -102,7 +102,6 @@ fn undo(step: &Step) -> Undo {
 
 /// The steps right before `begun`, but for `failed`, that took a serving member's servers out, each with the step that
 /// reverses it if the member still serves.
-#[doc(hidden)]
 pub fn returns(plan: &Plan, failed: usize, begun: usize) -> Vec<(usize, Step)> {
     let earlier = plan.steps.iter().enumerate().take(begun).rev();
     let reversed = earlier

@@ -9,7 +9,6 @@ use crate::model::run_facts::Part;
 use crate::runbook::plan::Step;
 use crate::runbook::undo::WayBack;
 
-#[doc(hidden)]
 impl RunRecord {
     /// Whether it succeeded, changed something, and can be undone.
     pub fn has_way_back(&self) -> bool {

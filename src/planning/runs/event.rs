@@ -127,7 +127,6 @@ pub enum RunEventKind {
 
 /// The plan of a run as it was confirmed at a resume. It has all earlier steps, in their order, and may have more.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Amendment {
     pub plan: Box<Plan>,
 }
@@ -261,7 +260,7 @@ pub enum RunOutcome {
 
 /// What a run has left out. It displays as a sentence.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shortfall(#[doc(hidden)] pub String);
+pub struct Shortfall(pub String);
 
 impl fmt::Display for Shortfall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -271,7 +270,6 @@ impl fmt::Display for Shortfall {
 
 impl RunOutcome {
     /// Whether every step was done.
-    #[doc(hidden)]
     pub fn is_done(&self) -> bool {
         matches!(self, Self::Done | Self::Partial(_))
     }
@@ -291,7 +289,6 @@ impl RunOutcome {
 
 impl RunOutcome {
     /// How the run ended, and why.
-    #[doc(hidden)]
     pub fn parts(&self) -> (&'static str, Option<String>) {
         match self {
             Self::Done => ("done", None),

@@ -41,7 +41,6 @@ pub fn learn_runs<'r>(
     model.runs = facts.into();
 }
 
-#[doc(hidden)]
 impl RunRecord {
     /// What its commands did, in order.
     fn traces(&self) -> Vec<Trace> {

@@ -167,7 +167,6 @@ pub enum StepState {
 
 impl StepRecord {
     /// The last lines of its output, without those that the reason of its failure repeats.
-    #[doc(hidden)]
     pub fn last_words(&self, most: usize) -> impl Iterator<Item = &Shown> {
         let reason = self.outcome().and_then(|outcome| match outcome {
             StepOutcome::Failed { reason }
@@ -345,7 +344,6 @@ impl RunRecord {
     }
 
     /// Replaces the plan by one that has all its steps, and perhaps more. Any other plan is ignored.
-    #[doc(hidden)]
     pub fn amend(&mut self, plan: &Plan) {
         let mut known = self.steps.iter().peekable();
         let record_of = |step: &Step| {
@@ -363,7 +361,6 @@ impl RunRecord {
     }
 
     /// Whether `other` is this record, with or without an amendment.
-    #[doc(hidden)]
     pub fn leads_to(&self, other: &Self) -> bool {
         let mut amended = self.clone();
         amended.amend(&other.plan);
@@ -434,7 +431,6 @@ impl RunRecord {
     }
 
     /// What to do after a run that ended without reaching its goal.
-    #[doc(hidden)]
     pub fn next_step(&self, aim: &Aim) -> Option<String> {
         let has_failed = !matches!(
             self.outcome.as_ref()?,

@@ -63,7 +63,6 @@ pub fn text(record: &RunRecord) -> String {
 }
 
 /// Like `text`, with commands that name their cluster.
-#[doc(hidden)]
 pub fn aimed_text(record: &RunRecord, aim: &Aim) -> String {
     let mut lines = vec![
         format!(
@@ -111,7 +110,6 @@ pub fn markdown(record: &RunRecord) -> String {
 }
 
 /// Like `markdown`, with commands that name their cluster.
-#[doc(hidden)]
 pub fn aimed_markdown(record: &RunRecord, aim: &Aim) -> String {
     let plan = &record.plan;
     let mut out = format!(

@@ -14,7 +14,6 @@ use std::collections::BTreeSet;
 
 impl RunRecord {
     /// What it changed; `None` unless it succeeded, or if it only gives advice.
-    #[doc(hidden)]
     pub fn result(&self) -> Option<String> {
         let plan = &self.plan;
         if self.outcome != Some(RunOutcome::Done) || plan.is_advice() {

@@ -184,7 +184,6 @@ fn so_far(step: &StepRecord) -> &'static str {
     }
 }
 
-#[doc(hidden)]
 impl RunRecord {
     /// The index from which steps may be added. A host knows a command by the index of its step, so none that was
     /// sent may move.

@@ -28,7 +28,6 @@ impl Filter {
     }
 
     /// Words of which every matching row has one, if it searches whole rows or this column.
-    #[doc(hidden)]
     pub fn required_words(&self, column: &str) -> Option<Vec<String>> {
         self.condition
             .required_words()

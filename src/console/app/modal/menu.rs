@@ -74,7 +74,6 @@ pub enum MenuRow<'a> {
     /// The heading of what is not possible now.
     Unavailable,
     /// A team's procedure, with its position among the matches.
-    #[doc(hidden)]
     Procedure(usize, &'a ProcedureEntry),
 }
 

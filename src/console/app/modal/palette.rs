@@ -54,18 +54,14 @@ pub enum Entry {
     /// A scenario of the demo.
     Scenario(DemoScenario),
     /// A team's procedure.
-    #[doc(hidden)]
     Procedure(ProcedureEntry),
 }
 
 /// A simulated cluster to which the demo can switch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DemoScenario {
-    #[doc(hidden)]
     pub name: String,
-    #[doc(hidden)]
     pub about: &'static str,
-    #[doc(hidden)]
     pub is_playing: bool,
 }
 

@@ -11,7 +11,6 @@ use serde_json::{Map, Value, json};
 
 /// A request to the management API. It stands in plans and journals, so it must hold no secret.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Request {
     pub method: Method,
     /// After `/api/`; see `path`.
@@ -28,7 +27,6 @@ pub struct Request {
 
 /// A request for a user that has no password clears the user's password.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Password {
     /// Whether the present hash is sent again.
     pub is_kept: bool,
@@ -41,7 +39,6 @@ pub struct Password {
 /// What the API user needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum Right {
     /// No tag: a permission in the virtual host is enough.
     Permission,
@@ -52,7 +49,6 @@ pub enum Right {
 /// What a request disrupts. `runbook::disruption` works out which clients and links that reaches.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum Disrupts {
     Connection(Shown),
     ConnectionsOf(Shown),
@@ -75,7 +71,6 @@ pub enum Disrupts {
 
 /// A request in a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct PlannedRequest {
     pub request: Request,
     /// The fields that its runbook has always printed here. Only scripts read them.
@@ -84,7 +79,6 @@ pub struct PlannedRequest {
 }
 
 /// A path whose segments may be any names.
-#[doc(hidden)]
 pub fn path<const N: usize>(segments: [&str; N]) -> String {
     segments.map(encoded).join("/")
 }
@@ -141,7 +135,6 @@ impl ApiCall {
         clippy::too_many_lines,
         reason = "a table of the released calls, which gains no row"
     )]
-    #[doc(hidden)]
     pub fn request(&self) -> Request {
         use Method::{Post, Put};
         match self {

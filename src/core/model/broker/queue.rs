@@ -161,13 +161,11 @@ pub fn fingerprint(vhost: &str, queue: &str) -> u64 {
 }
 
 impl QueueRow {
-    #[doc(hidden)]
     pub fn is_stream(&self) -> bool {
         self.queue_type == Some(QueueType::Stream)
     }
 
     /// Corrects which replicas are online.
-    #[doc(hidden)]
     pub fn retain_online(&mut self, is_online: impl Fn(&NodeName) -> bool) {
         if !self.facts.online.iter().all(&is_online) {
             Arc::make_mut(&mut self.facts).online.retain(is_online);
@@ -209,7 +207,6 @@ impl QueueRow {
     }
 
     /// Like `counted`, with its delayed messages and the timestamp of its next one.
-    #[doc(hidden)]
     #[must_use]
     pub fn counted_in_full(
         mut self,
@@ -227,13 +224,11 @@ impl QueueRow {
     }
 
     /// The messages that wait for a retry or for their delivery time, if there are any. They are neither ready nor unacknowledged.
-    #[doc(hidden)]
     pub fn delayed(&self) -> Option<u64> {
         self.figures.as_ref()?.delayed
     }
 
     /// The timestamp that its publisher gave the next message. Only a classic queue reports it.
-    #[doc(hidden)]
     pub fn head_timestamp(&self) -> Option<jiff::Timestamp> {
         jiff::Timestamp::from_second(self.figures.as_ref()?.head?).ok()
     }

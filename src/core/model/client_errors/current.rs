@@ -12,7 +12,6 @@ use jiff::Timestamp;
 /// A consumer that has lost its channel opens another within this many seconds.
 const RESUBSCRIBES: u64 = 15;
 
-#[doc(hidden)]
 impl Model {
     /// The brokers' logs that are current.
     pub fn broker_logs(&self, now: Moment) -> Vec<ReadLog<'_>> {

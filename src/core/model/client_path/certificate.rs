@@ -27,7 +27,6 @@ pub enum Lapse {
 
 impl Lapse {
     /// The lapse in a message of rustls.
-    #[doc(hidden)]
     pub fn of(message: &str) -> Option<Self> {
         let (_, why) = message.split_once("invalid peer certificate: ")?;
         let is = |words: [&str; 2]| words.iter().any(|it| why.starts_with(it));
@@ -48,7 +47,6 @@ const NOTICE: SignedDuration = SignedDuration::from_hours(14 * 24);
 
 impl Validity {
     /// Why it is not valid at this time.
-    #[doc(hidden)]
     pub fn lapse(self, at: Timestamp) -> Option<Lapse> {
         if at > self.until {
             return Some(Lapse::Expired(Some(self.until)));
@@ -58,7 +56,6 @@ impl Validity {
 
     /// Whether it is time to renew it. Short-lived certificates are renewed automatically, usually with a
     /// third left.
-    #[doc(hidden)]
     pub fn ends_soon(self, at: Timestamp) -> bool {
         self.until.duration_since(at) <= NOTICE.min(self.until.duration_since(self.from) / 4)
     }
@@ -79,7 +76,6 @@ impl Validity {
 
 /// Who issued a certificate, and to whom; both in DER.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Names<'a> {
     pub issuer: &'a [u8],
     pub subject: &'a [u8],

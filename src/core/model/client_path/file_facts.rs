@@ -187,7 +187,6 @@ fn dropped(file: &ConfigFile) -> Option<Vec<(IpAddr, &'static str)>> {
     Some(found)
 }
 
-#[doc(hidden)]
 impl Model {
     pub(in crate::model) fn note_files(&mut self, host: &HostName) {
         let file = |kind: ConfigKind| self.config_files.get(host)?.last()?.get(&kind);
@@ -347,7 +346,6 @@ fn idle_limit(proxy: &Proxy<'_>) -> Option<Duration> {
 
 impl Model {
     /// The shortest idle timeout on each load balancer whose file is known.
-    #[doc(hidden)]
     pub fn idle_limits(&self) -> impl Iterator<Item = (&HostName, Duration)> {
         let hosts = self.file_facts.0.iter();
         hosts.filter_map(|(host, facts)| {

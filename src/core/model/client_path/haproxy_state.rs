@@ -37,7 +37,6 @@ pub enum Front {
     Keepalived,
 }
 
-#[doc(hidden)]
 impl Front {
     /// `None` for the broker.
     pub fn of(program: Program) -> Option<Self> {

@@ -113,7 +113,6 @@ impl Model {
     }
 
     /// The same in any scenario.
-    #[doc(hidden)]
     pub fn reach_in(&self, scenario: &Scenario, now: Moment) -> Vec<Reach> {
         if !self.inventory.vips.is_empty() {
             let vips = self.inventory.vips.iter();

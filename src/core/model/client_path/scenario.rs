@@ -207,7 +207,6 @@ impl Model {
     }
 
     /// The majority without these nodes; `None` if the members are hidden from this user.
-    #[doc(hidden)]
     pub fn majority_without(&self, gone: &BTreeSet<NodeName>, now: Moment) -> Option<Majority> {
         if !self.sees_members() {
             return None;

@@ -67,7 +67,6 @@ impl KnownServer<'_> {
 
 impl Model {
     /// Whether HAProxy on this host was last seen with a server that takes clients.
-    #[doc(hidden)]
     pub fn reaches_a_broker(&self, on: &HostName) -> bool {
         self.known_servers(on)
             .iter()

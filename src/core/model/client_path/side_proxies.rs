@@ -36,7 +36,6 @@ impl SideProxy<'_> {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The side proxies of the load balancers that answer, as they would be without these nodes or servers.
     pub fn side_proxies(&self, without: &Without, now: Moment) -> Vec<SideProxy<'_>> {

@@ -243,7 +243,6 @@ impl Model {
     }
 
     /// For how long at most any present alarm has lasted, if the cluster was seen without one.
-    #[doc(hidden)]
     pub fn longest_alarm_age(&self, now: Moment) -> Option<Duration> {
         self.alarm_free_at.map(|at| now.since(at))
     }

@@ -58,7 +58,6 @@ const ONE_SURVEY: Duration = Duration::from_secs(1);
 const ONE_LOOK: Duration = Duration::from_millis(500);
 
 /// The state of a node that runs outside the cluster, in words.
-#[doc(hidden)]
 pub const OUTSIDE: &str = "not a member";
 
 /// The tags with which a user may list the nodes.
@@ -152,7 +151,6 @@ pub struct NodeView<'a> {
 
 impl NodeView<'_> {
     /// Whether it runs, but outside the cluster: it left, or never joined.
-    #[doc(hidden)]
     pub fn is_outside(&self) -> bool {
         self.state == NodeState::Running && self.member == Some(false)
     }
@@ -170,7 +168,6 @@ impl NodeView<'_> {
 impl Model {
     /// Whether the broker lists its members to this user, according to its newest answer. If not,
     /// `members` has only those that are declared or that answered, and says nothing about their number.
-    #[doc(hidden)]
     pub fn sees_members(&self) -> bool {
         let newest = self.brokers.values().max_by_key(|it| it.seen_at());
         match newest.and_then(|it| it.last()) {
@@ -307,7 +304,6 @@ impl Model {
             .filter(move |(host, _)| Some(*host) == own || self.may_be_member(host, now))
     }
 
-    #[doc(hidden)]
     pub fn may_be_member(&self, host: &HostName, now: Moment) -> bool {
         let entry = self.inventory.host(host);
         let node = entry.and_then(|entry| entry.node.as_ref());
@@ -464,7 +460,6 @@ impl Model {
     }
 
     /// Whether the others list the node, while it runs as a cluster of its own.
-    #[doc(hidden)]
     pub fn is_blank_member(&self, name: &NodeName, now: Moment) -> bool {
         let node = self.node(name, now);
         let Some(host) = node.host.filter(|_| node.member == Some(true)) else {
@@ -480,7 +475,6 @@ impl Model {
     }
 
     /// Whether nothing listens on the port of the node's management API.
-    #[doc(hidden)]
     pub fn refuses_api(&self, host: &HostName) -> bool {
         self.source(SourceKind::Management, host)
             .and_then(|status| status.failure.as_ref())

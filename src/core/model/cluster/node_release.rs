@@ -128,7 +128,6 @@ impl DataSpace {
 
 impl Model {
     /// The answer of every running member; `None` if one is missing.
-    #[doc(hidden)]
     pub fn releases_of_nodes(&self, now: Moment) -> Option<Vec<&NodeRelease>> {
         let running = self
             .nodes(now)

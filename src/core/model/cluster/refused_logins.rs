@@ -20,7 +20,6 @@ pub struct Refusals(VecDeque<(Moment, Refused)>);
 
 impl Refusals {
     /// Whether the last count is above the one before it.
-    #[doc(hidden)]
     pub fn is_rising(&self) -> bool {
         let mut sums = self.0.iter().rev().map(|(_, it)| it.values().sum::<u64>());
         sums.next()

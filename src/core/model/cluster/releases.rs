@@ -144,7 +144,6 @@ impl Feature {
 
 impl Version {
     /// Whether this release has the feature.
-    #[doc(hidden)]
     pub fn has(&self, feature: Feature) -> bool {
         feature.releases().contains(&self.numbers)
     }

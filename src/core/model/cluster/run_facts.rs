@@ -206,7 +206,6 @@ impl Leftover<'_> {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     pub fn traces(&self) -> impl Iterator<Item = (&RunFact, &Trace)> {
         self.runs

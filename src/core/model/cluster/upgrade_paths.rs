@@ -44,7 +44,6 @@ static EARLIER: [Upgrade; 2] = [
 ];
 
 /// Every upgrade from 3.10 on.
-#[doc(hidden)]
 pub static ALL_UPGRADES: &[Upgrade] = &[
     Upgrade {
         to: Series(3, 11),
@@ -163,7 +162,6 @@ impl From<Series> for String {
 }
 
 /// The feature flag that migrates the metadata to Khepri.
-#[doc(hidden)]
 pub const KHEPRI_FLAG: &str = "khepri_db";
 
 #[cfg(test)]

@@ -9,7 +9,6 @@ const KEYS: [&str; 6] = ["root", "erlang", "user", "home", "config", "data"];
 /// The `install` of a host. A key that is not set has an empty value.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Deserialize)]
 #[serde(try_from = "BTreeMap<String, String>")]
-#[doc(hidden)]
 pub struct Installation(Box<[String; 6]>);
 
 /// Why some keys are no installation.

@@ -147,7 +147,6 @@ impl Logs {
     }
 
     /// Forgets all entries but the latest `most`.
-    #[doc(hidden)]
     pub fn keep_latest(&mut self, most: usize) {
         let excess = self.rows.len().saturating_sub(most);
         if excess > 0 {
@@ -158,7 +157,6 @@ impl Logs {
     }
 
     /// What to say of a list without entries.
-    #[doc(hidden)]
     pub const fn absence(&self) -> &'static str {
         if self.is_trimmed {
             "no entries are kept"

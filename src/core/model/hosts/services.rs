@@ -385,7 +385,6 @@ impl UnitState {
     }
 
     /// The state of every unit on a host where systemd does not run.
-    #[doc(hidden)]
     pub fn without_systemd() -> Self {
         Self::Other(Shown::new("no systemd"))
     }

@@ -25,14 +25,12 @@ enum Content {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Ranking {
     queues: Vec<(Content, QueueName)>,
     pub messages: Tally,
 }
 
 /// Whether the queue ends with its connection or its member's app.
-#[doc(hidden)]
 pub fn is_temporary(row: &QueueRow) -> bool {
     row.durable == Some(false) || row.exclusive == Some(true)
 }
@@ -47,7 +45,6 @@ fn content(row: &QueueRow) -> Content {
 }
 
 /// The rows in the order of a ranking, for a sentence that names only the first.
-#[doc(hidden)]
 pub fn fullest_first(rows: &[QueueRow]) -> Vec<&QueueRow> {
     let mut rows: Vec<&QueueRow> = rows.iter().collect();
     if rows.len() > NAMED {

@@ -28,7 +28,6 @@ pub enum Origin {
     },
 }
 
-#[doc(hidden)]
 impl AmqpEntry {
     /// `None` if the configuration has the address.
     pub fn origin(&self) -> Option<Origin> {

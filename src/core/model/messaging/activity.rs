@@ -167,7 +167,6 @@ fn merged<'a, T, K: Ord>(
     rows
 }
 
-#[doc(hidden)]
 impl Model {
     fn activity_by_ssh(&self, now: Moment) -> impl Iterator<Item = &Activity> {
         self.publishers

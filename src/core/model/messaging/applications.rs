@@ -293,7 +293,6 @@ impl Application {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The applications that consume a queue, each with its number of consumers; `None` if that is not known.
     pub(crate) fn consumers_of(

@@ -62,7 +62,6 @@ pub fn exchange_name(name: &str) -> Shown {
     Shown::new(if name.is_empty() { "(default)" } else { name })
 }
 
-#[doc(hidden)]
 impl Subject {
     /// An exchange, as its row in the list identifies it.
     pub fn exchange(vhost: &VhostName, name: &str) -> Self {

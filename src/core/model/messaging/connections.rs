@@ -124,7 +124,6 @@ impl Model {
 
 impl Ends {
     /// Both ends from a connection's name, their only source without statistics.
-    #[doc(hidden)]
     pub fn from_name(name: &str) -> Option<Self> {
         let (client, broker) = name.split_once(" -> ")?;
         Some(Self {
@@ -142,7 +141,6 @@ pub(crate) fn parse_address(text: &str) -> Option<SocketAddr> {
 }
 
 /// RabbitMQ's own libraries all have the same name, and differ in their platform.
-#[doc(hidden)]
 pub fn library(
     product: Option<&str>,
     platform: Option<&str>,
@@ -159,7 +157,6 @@ pub fn library(
 
 /// The protocol of a connection, if its messages pass no channel: only a channel counts them. The "channels" of AMQP 1.0
 /// are its sessions. The STOMP of 4.4 reports one that does not exist, and writes its version as `1-2`, not `1.2`.
-#[doc(hidden)]
 pub fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>) -> Option<Shown> {
     let protocol = protocol?.raw();
     if protocol.contains("AMQP 1") {
@@ -172,7 +169,6 @@ pub fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>) -> Op
 }
 
 impl ConnectionRow {
-    #[doc(hidden)]
     pub fn login(&self) -> Login {
         Login {
             name: self.given_name.clone(),

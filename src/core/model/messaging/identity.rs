@@ -234,7 +234,6 @@ impl Identity {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// Whether a load balancer can be asked for its sessions.
     pub fn has_session_tables(&self) -> bool {

@@ -34,7 +34,6 @@ impl fmt::Display for LimitOwner {
 }
 
 impl Model {
-    #[doc(hidden)]
     pub fn connection_limit(&self, owner: &LimitOwner, now: Moment) -> Result<Option<u64>, String> {
         let mut all = self
             .limits

@@ -104,7 +104,6 @@ impl Link {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The links as they were last listed.
     pub fn all_links(&self) -> impl Iterator<Item = &Link> {

@@ -1,9 +1,7 @@
 //! Owns a message fetched for inspection: where it was published, where and why it was dead-lettered,
 //! and its body in readable form. It may hold secrets, so no journal or log ever gets it.
 
-#[doc(hidden)]
 pub mod choice;
-#[doc(hidden)]
 pub mod export;
 pub(crate) mod origin;
 mod tapped;
@@ -47,7 +45,6 @@ pub struct Looked {
 
 impl Looked {
     /// Whether only the first `SHOWN` bytes of this message's body were kept.
-    #[doc(hidden)]
     pub fn is_cut(&self, message: &Message) -> bool {
         let last = self.messages.last().map(|it| it.number);
         message.bytes > SHOWN as u64 && last != Some(message.number) && message.gzip().is_none()
@@ -157,7 +154,6 @@ impl Body {
     }
 
     /// The lines of about its first `SHOWN` bytes, which is all that a screen needs.
-    #[doc(hidden)]
     pub fn beginning(&self) -> impl Iterator<Item = Shown> {
         self.lines().iter().scan(SHOWN, move |left, line| {
             let text = line.raw();
@@ -178,7 +174,6 @@ impl Body {
     }
 
     /// What a hex dump shows.
-    #[doc(hidden)]
     pub fn dumped(&self) -> Option<Vec<u8>> {
         let Self::Bytes(lines) = self else {
             return None;
@@ -267,7 +262,6 @@ pub(crate) fn gunzipped(body: &[u8]) -> Option<Decoded> {
 
 impl Message {
     /// Sets its body, or the first `most` bytes of it. Of a gzip body it shows the beginning, decoded.
-    #[doc(hidden)]
     pub fn show(&mut self, body: &[u8], most: Option<usize>) {
         let Some(Decoded { bytes, is_whole }) = gunzipped(body) else {
             let start = most.and_then(|it| body.get(..it));
@@ -288,20 +282,17 @@ impl Message {
     }
 
     /// Keeps only the beginning of its body.
-    #[doc(hidden)]
     pub fn cut(&mut self) {
         let beginning = self.body.beginning().collect();
         let (Body::Json(lines) | Body::Text(lines) | Body::Bytes(lines)) = &mut self.body;
         *lines = beginning;
     }
 
-    #[doc(hidden)]
     pub fn is_cut_after_decoding(&self) -> bool {
         self.properties.iter().any(|(name, _)| name.raw() == CUT)
     }
 
     /// How its body was decoded.
-    #[doc(hidden)]
     pub fn gzip(&self) -> Option<&Shown> {
         let own = self.properties.iter().find(|(name, _)| name.raw() == GZIP);
         own.map(|(_, words)| words)

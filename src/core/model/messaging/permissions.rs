@@ -56,7 +56,6 @@ impl<'a> Permissions<'a> {
 }
 
 impl Model {
-    #[doc(hidden)]
     pub fn permissions(&self) -> Result<Permissions<'_>, PermissionsUnknown> {
         let list = self
             .resources

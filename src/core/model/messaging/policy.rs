@@ -2,11 +2,9 @@
 //! `pattern` decides what a policy matches, `effect` what it changes. Pure.
 
 pub mod effect;
-#[doc(hidden)]
 pub mod guide;
 pub mod keys;
 pub mod pattern;
-#[doc(hidden)]
 pub mod safeguard;
 mod support;
 pub mod usage;
@@ -202,7 +200,6 @@ impl Definition {
     }
 
     /// Reads a JSON object, or pairs such as `max-length=100 overflow=reject-publish`.
-    #[doc(hidden)]
     pub fn typed(text: &str) -> Result<Self, PolicyFault> {
         Self::parse(text).or_else(|fault| {
             let words = pairs::split(text);
@@ -319,7 +316,6 @@ impl PolicyRule {
 pub const DEFAULT_VHOST: &str = "/";
 
 /// The old and the new form of each policy that was set, changed or cleared.
-#[doc(hidden)]
 pub fn differences<'a>(
     old: &'a [Policy],
     new: &'a [Policy],

@@ -3,7 +3,6 @@
 
 pub mod depths;
 pub mod deserted;
-#[doc(hidden)]
 pub mod drain;
 pub mod looping;
 pub mod report;
@@ -162,7 +161,6 @@ pub fn trouble(row: &QueueRow) -> Option<Trouble> {
 }
 
 /// Reads the names of queues where older journals have a single one.
-#[doc(hidden)]
 pub fn one_or_several<'de, D: serde::Deserializer<'de>>(
     from: D,
 ) -> Result<Vec<QueueName>, D::Error> {

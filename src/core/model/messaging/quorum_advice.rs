@@ -158,7 +158,6 @@ fn temporary(queue: &Queue) -> Option<&'static str> {
     .find_map(|(holds, why)| holds.then_some(why))
 }
 
-#[doc(hidden)]
 impl Model {
     /// Some columns of a list that was looked into.
     pub fn listed_words<const N: usize>(

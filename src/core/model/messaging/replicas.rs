@@ -179,13 +179,11 @@ impl ReplicaFolder {
 
 impl DataPath {
     /// Whether it is the folder of Ra, which has the node's name, and not the directory of all data.
-    #[doc(hidden)]
     pub fn holds_replicas_of(&self, node: &NodeName) -> bool {
         self.as_str().rsplit('/').next() == Some(node.as_str())
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The current report of the member `by`, or why there is none.
     pub fn replicas_by(&self, by: &NodeName, now: Moment) -> Result<&ReplicaReport, String> {

@@ -195,7 +195,6 @@ const NOTHING: &str = "RabbitMQ 3.10 or later";
 
 /// Every kind, in the order of `Resource`.
 #[rustfmt::skip]
-#[doc(hidden)]
 pub static ALL_RESOURCES: &[ResourceSpec] = &[
     ResourceSpec {
         kind: Resource::Exchanges, name: "exchanges", title: "Exchanges", path: "exchanges", needs: NOTHING, holds: Holds::Them,

@@ -76,7 +76,6 @@ fn holders(row: &QueueRow) -> &[NodeName] {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// Every node that some member lists; `None` without a complete list.
     pub fn survivors(&self, now: Moment) -> Option<Survivors<'_>> {

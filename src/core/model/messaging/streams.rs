@@ -113,7 +113,6 @@ impl StreamReport {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// Whether the list of queues has a stream.
     pub fn has_streams(&self) -> bool {

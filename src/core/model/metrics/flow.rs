@@ -387,7 +387,6 @@ impl QueueFlow {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     pub fn current_flow(&self, now: Moment) -> Option<&FlowReport> {
         if self.changes.was_split_at(self.flow.seen_at()?.wall) {

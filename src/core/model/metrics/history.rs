@@ -187,7 +187,6 @@ fn between_minutes(series: &Series, age: Duration) -> Option<f64> {
 
 impl Sample {
     /// Its age. The time since rmqtop's start does not reach back to the brokers' samples.
-    #[doc(hidden)]
     pub fn age(&self, now: Moment) -> Duration {
         if self.at.elapsed.is_zero() {
             now.wall.duration_since(self.at.wall).unsigned_abs()

@@ -108,7 +108,6 @@ impl Samples {
 
 impl Model {
     /// By how many seconds more than usual the brokers' figures may be late.
-    #[doc(hidden)]
     pub fn statistics_delay(&self) -> u64 {
         self.flow
             .last()

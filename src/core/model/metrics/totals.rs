@@ -127,7 +127,6 @@ impl Model {
 
     /// The messages that wait for a consumer. The broker's `total` also counts all that streams keep, which only a list with
     /// figures can tell apart.
-    #[doc(hidden)]
     pub fn waiting_messages(&self, total: Option<u64>) -> Option<u64> {
         let Some(page) = self.queues.last().filter(|_| self.separates_streams()) else {
             return total;
@@ -136,7 +135,6 @@ impl Model {
         total.map(|_| queues.filter_map(|row| row.figures().ready).sum())
     }
 
-    #[doc(hidden)]
     pub fn separates_streams(&self) -> bool {
         !self.counts_apart
             && self.has_streams()

@@ -59,7 +59,6 @@ impl MessageDigest {
 
 /// Tells identical messages apart by their order: the first keeps its digest, and each later one gets its own.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct Duplicates(std::collections::BTreeMap<String, u64>);
 
 impl Duplicates {

@@ -128,7 +128,6 @@ fn read(text: &str) -> Option<AdmissionReport> {
     None
 }
 
-#[doc(hidden)]
 impl Model {
     /// Why a host that answers other queries has given no report, unless the login lacks a right.
     pub fn unread_admission(&self, host: &HostName, now: Moment) -> Option<&SourceFailure> {

@@ -42,7 +42,6 @@ pub enum Fit {
 
 impl ConfigCheck {
     /// The mistakes that keepalived names in a file with which it would still start.
-    #[doc(hidden)]
     pub fn complaints(&self, program: Front) -> Option<String> {
         let checked = self
             .0
@@ -58,7 +57,6 @@ impl ConfigCheck {
     }
 
     /// Whether `SELinux` lets keepalived's scripts connect to any port.
-    #[doc(hidden)]
     pub fn lets_keepalived_connect(&self) -> Option<bool> {
         self.0
             .iter()

@@ -108,7 +108,6 @@ impl ListenerReport {
 }
 
 impl Model {
-    #[doc(hidden)]
     pub fn probed_ports(&self, host: &HostName, now: Moment) -> Option<&ListenerReport> {
         Self::current(&self.ports, host, SourceKind::Listeners, now)
     }

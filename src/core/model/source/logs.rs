@@ -4,9 +4,7 @@
 //! together with what systemd says about all three; some hosts write `HAProxy`'s lines to a file only
 //! (`log 127.0.0.1`, or its chroot without the journal's socket).
 
-#[doc(hidden)]
 pub mod entries;
-#[doc(hidden)]
 pub mod lines;
 
 use super::{Payload, Script};

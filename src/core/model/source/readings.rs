@@ -119,7 +119,6 @@ pub struct Readings {
     /// The replicas of quorum queues, as each node sees them.
     pub(crate) replicas: ByHost<ReplicaReport>,
     /// Where each node keeps its replicas.
-    #[doc(hidden)]
     pub replica_folders: ByHost<ReplicaFolder>,
     /// What a node left on its host's disk.
     pub files: ByHost<NodeFiles>,
@@ -156,7 +155,6 @@ pub struct Readings {
     /// Why the programs of each host that do not run have failed.
     pub(crate) start_failures: ByHost<StartReport>,
     /// What would keep the broker of each host from starting.
-    #[doc(hidden)]
     pub start_checks: ByHost<StartReport>,
     /// What the broker of each host applies when it starts.
     pub boots: ByHost<super::boot::BootReport>,
@@ -167,73 +165,53 @@ pub struct Readings {
     /// The virtual hosts whose messages a plan or a run follows.
     pub vhost: OfFew<VhostReport, 64>,
     /// The brokers' samples of the last minutes: queues, rates, churn and disks.
-    #[doc(hidden)]
     pub flow: Reading<Box<FlowReport>>,
     /// The queues that were lately reported as not draining.
     pub(crate) undrained: crate::model::queue::drain::Reported,
     /// What keeps clients out of each host's running programs.
-    #[doc(hidden)]
     pub admissions: ByHost<AdmissionReport>,
     /// What has changed between the readings.
-    #[doc(hidden)]
     pub changes: crate::model::change_log::ChangeLog,
     /// What happened before the console was started.
-    #[doc(hidden)]
     pub chronicle: Option<std::sync::Arc<crate::model::incidents::Chronicle>>,
     /// The operator's time zone, for plans.
-    #[doc(hidden)]
     pub zone: Option<jiff::tz::TimeZone>,
     /// The logs of `check --broker-log`.
-    #[doc(hidden)]
     pub given_logs: Vec<GivenLog>,
     /// The TLS listeners of each host, after a handshake.
     pub(crate) certificates: ByHost<Vec<TlsListener>>,
     /// Shovels and federation links.
-    #[doc(hidden)]
     pub links: Reading<LinkReport>,
     /// The connection limits of virtual hosts and users.
     pub(crate) limits: Reading<LimitReport>,
     /// The cluster's definitions, without their secrets.
-    #[doc(hidden)]
     pub definitions: Reading<Definitions>,
     /// HAProxy's counts of errors and failed checks.
-    #[doc(hidden)]
     pub counters: ByHost<Counters>,
     /// The names of the nodes that really run on a host, over SSH.
-    #[doc(hidden)]
     pub running_nodes: ByHost<Vec<NodeName>>,
     /// What a node says about its release.
-    #[doc(hidden)]
     pub node_releases: ByHost<NodeRelease>,
     /// The room for a copy of a node's data.
-    #[doc(hidden)]
     pub data_spaces: ByHost<DataSpace>,
     /// The objects that prove requests.
-    #[doc(hidden)]
     pub objects: OfFew<ObjectReport, 64>,
     /// Exchanges, bindings, users and permissions.
-    #[doc(hidden)]
     pub catalog: Reading<crate::model::catalog::Catalog>,
     /// The consumers, and the applications of the connections.
-    #[doc(hidden)]
     pub subscriptions: Reading<crate::model::applications::Subscriptions>,
     /// The load of the members that answer slowly.
-    #[doc(hidden)]
     pub loads: ByHost<super::load::LoadReport>,
     /// The clients behind each load balancer's connections.
-    #[doc(hidden)]
     pub sessions: ByHost<super::sessions::Sessions>,
     /// The publishers and stream readers of each node.
     pub(crate) publishers: ByHost<Activity>,
     /// Those of the stream protocol.
-    #[doc(hidden)]
     pub stream_clients: Reading<Activity>,
     /// The publishers of the busiest exchanges.
     pub(crate) detailed_rates: Reading<Activity>,
     /// Who uses the brokers.
-    #[doc(hidden)]
     pub usage: Reading<Box<crate::model::usage::UsageReport>>,
     /// Whether the ports of each host accept clients.
-    #[doc(hidden)]
     pub ports: ByHost<super::listeners::ListenerReport>,
 }

@@ -128,7 +128,6 @@ impl Sessions {
 
 impl Model {
     /// The machines that keep connecting for a moment, each with its connections per second; the busiest first.
-    #[doc(hidden)]
     pub fn brief_clients(&self, now: Moment) -> Vec<(IpAddr, f64)> {
         let tables = self
             .sessions

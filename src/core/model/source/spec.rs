@@ -193,7 +193,6 @@ impl SourceKind {
     }
 
     /// Whether it lists clients, whose addresses a load balancer may hide.
-    #[doc(hidden)]
     pub const fn names_clients(self) -> bool {
         matches!(self, Self::Connections | Self::Subscriptions)
     }

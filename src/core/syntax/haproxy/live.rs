@@ -16,7 +16,6 @@ pub fn readings(text: &str) -> Option<Vec<Vec<Section>>> {
 }
 
 /// Like `readings`, with the limit that prevents them.
-#[doc(hidden)]
 pub fn within_limits(text: &str) -> Result<Vec<Vec<Section>>, Limit> {
     limits::exceeded(text).map_or(Ok(()), Err)?;
     let mut lines = lex(text);

@@ -128,7 +128,6 @@ impl<'a> Proxy<'a> {
     }
 
     /// Whether HAProxy begins connections to this server with a PROXY header.
-    #[doc(hidden)]
     pub fn sends_proxy_header(&self, server: &'a Line) -> bool {
         let mut words = self
             .lines_of(server)

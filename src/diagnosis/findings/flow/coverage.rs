@@ -32,7 +32,6 @@ pub(in crate::findings) const CHECK: Check = define_check! {
 };
 
 /// What "nothing is wrong" does not cover, to be appended to it; empty if all was seen.
-#[doc(hidden)]
 pub fn unseen(model: &Model, now: Moment) -> &'static str {
     let mut hosts = model.inventory.hosts.iter();
     let sees_balancers = hosts.any(|host| host.balancer.is_some());
@@ -46,7 +45,6 @@ pub fn unseen(model: &Model, now: Moment) -> &'static str {
 
 /// The queue that has grown fastest for a minute, though not yet for long enough to be a finding. It replaces "nothing is
 /// wrong".
-#[doc(hidden)]
 pub fn growing_backlog(model: &Model, now: Moment) -> Option<String> {
     let read_at = model.flow.seen_at()?.wall;
     let growing = model
@@ -144,7 +142,6 @@ fn unexplained_failure(model: &Model, now: Moment) -> Option<String> {
 }
 
 /// The traffic of the last half minute, to be appended to "nothing is wrong".
-#[doc(hidden)]
 pub fn traffic(model: &Model, now: Moment) -> String {
     let Some(totals) = model.current_flow(now).map(|flow| &flow.totals) else {
         return "; traffic not known".to_owned();

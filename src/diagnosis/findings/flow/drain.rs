@@ -82,7 +82,6 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
 }
 
 /// The finding about this queue; it is info while its state may still be normal.
-#[doc(hidden)]
 pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Draft {
     let queue = &found.queue;
     // The row beside it may be newer than the samples.

@@ -346,7 +346,6 @@ fn publishers(
 }
 
 /// Whether the API leaves open which of several clients loses its messages at which exchange.
-#[doc(hidden)]
 pub fn needs_publishers(model: &Model, now: Moment) -> bool {
     let exchanges = model
         .current_flow(now)

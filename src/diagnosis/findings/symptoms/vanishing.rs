@@ -77,7 +77,6 @@ pub(in crate::findings) fn needs_routes(model: &Model, now: Moment) -> bool {
 }
 
 /// How messages leave this queue unconsumed, unless a finding says it.
-#[doc(hidden)]
 pub fn describe(model: &Model, queue: &Subject, now: Moment) -> Option<String> {
     let queue = model
         .sampled_queues(now)

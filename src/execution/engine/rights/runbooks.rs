@@ -9,7 +9,6 @@ use serde::Serialize;
 
 /// Whether this configuration and this user can run a runbook.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[doc(hidden)]
 pub struct Standing {
     pub runbook: &'static str,
     pub state: State,

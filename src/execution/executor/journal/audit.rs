@@ -23,6 +23,5 @@ pub trait Audit: std::fmt::Debug + Send {
     fn show(&mut self, _looked: &Looked) {}
 
     /// The same for the next messages of a tap.
-    #[doc(hidden)]
     fn show_live(&mut self, _tapped: Tapped) {}
 }

@@ -33,7 +33,6 @@ impl Pending {
 
 impl Fleet {
     /// Lists `kind` as pending during a wait that is no survey.
-    #[doc(hidden)]
     pub async fn awaiting<T>(&self, kind: SourceKind, wait: impl Future<Output = T>) -> T {
         self.pending.during(kind, wait).await
     }

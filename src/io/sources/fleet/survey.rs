@@ -74,7 +74,6 @@ impl Fleet {
     }
 
     /// Like `survey_of`, but lists only the queues of `vhost`, if there is one.
-    #[doc(hidden)]
     pub async fn survey_within(
         &self,
         vhost: Option<&VhostName>,
@@ -129,13 +128,11 @@ impl Fleet {
     }
 
     /// The seconds between the brokers' statistics, if a query has found them to be rare.
-    #[doc(hidden)]
     pub fn long_interval(&self) -> Option<u64> {
         self.api.known_long_interval()
     }
 
     /// Renews the answers in `model` that aged during later surveys.
-    #[doc(hidden)]
     pub async fn refresh(&self, model: &mut Model) {
         let attempts = self.sources.iter().filter_map(|source| {
             let status = model.sources.get(&source.id().key())?;

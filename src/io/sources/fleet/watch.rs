@@ -211,7 +211,6 @@ impl Watch {
     }
 
     /// Polls the small sources that show what a step did to a member or the VIP.
-    #[doc(hidden)]
     pub fn poll_members(&self) {
         const KINDS: [SourceKind; 4] = [
             SourceKind::Keepalived,

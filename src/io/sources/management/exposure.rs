@@ -41,7 +41,6 @@ const AT_ONCE: usize = 8;
 
 /// A member that answers for the cluster.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct ExposureReader {
     api: Arc<Api>,
     host: HostName,

@@ -25,7 +25,6 @@ pub(super) fn parse_event(line: &str) -> Option<Event> {
 }
 
 /// The address that a line of `ip -o monitor address` is about, and whether the host has it now.
-#[doc(hidden)]
 pub fn address_change(line: &str) -> Option<(IpAddr, bool)> {
     Some(match parse_event(line)? {
         Event::Added(held) => (held.address, true),

@@ -6,7 +6,6 @@ use crate::action::Action;
 
 impl Arg {
     /// Validates a value that was given for it.
-    #[doc(hidden)]
     pub fn check(&self, text: &str) -> Result<(), String> {
         self.check_blank(text)?;
         self.takes.check(text)

@@ -8,7 +8,6 @@ use crate::model::pairs::{self, PairError};
 use crate::model::queue::settings::Keys;
 use serde_json::{Map, Value};
 
-#[doc(hidden)]
 impl Arg {
     /// Whether its answer may be a secret: a password, or a part of a message.
     pub(crate) fn is_withheld(&self) -> bool {
@@ -67,7 +66,6 @@ impl Fields {
 
 impl Runbook {
     /// The action with these answers, and with the defaults of the other arguments.
-    #[doc(hidden)]
     pub fn with<'a>(
         self,
         answers: impl IntoIterator<Item = (&'static str, &'a str)>,
@@ -83,7 +81,6 @@ impl Runbook {
     }
 }
 
-#[doc(hidden)]
 impl Action {
     /// Its arguments as the planner's own struct.
     pub(crate) fn read<T: serde::de::DeserializeOwned>(

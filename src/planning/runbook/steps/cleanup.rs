@@ -41,7 +41,6 @@ impl Target<'_> {
 
 impl Step {
     /// Whether it is that wait.
-    #[doc(hidden)]
     pub fn awaits_cleanup(&self) -> bool {
         matches!(
             self.change,

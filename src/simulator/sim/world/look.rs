@@ -186,7 +186,6 @@ impl World {
 
     /// The members of the demo's cluster that can lead queues: the largest connected group, minus
     /// drained members.
-    #[doc(hidden)]
     pub fn leading(&self) -> Seats {
         let is_kin = |at: &usize| self.host(*at).is_some_and(|h| h.broker.data.kin == 0);
         let parts = self

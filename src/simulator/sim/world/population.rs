@@ -69,7 +69,6 @@ impl World {
     }
 
     /// Adds what a real site has besides its work queues: a stream, and a family of queues with generated names.
-    #[doc(hidden)]
     pub fn furnish(&mut self) {
         let everywhere = Seats::first(self.hosts.len());
         let mut stream = Queue::new("clicks", Kind::Quorum, 0, everywhere);
@@ -93,7 +92,6 @@ impl World {
     }
 
     /// Leaves only replicated queues, empty and without limits, so that no member has anything to lose.
-    #[doc(hidden)]
     pub fn keep_replicated_queues(&mut self) {
         self.policies.clear();
         self.queues.retain(|queue| queue.kind == Kind::Quorum);
@@ -106,7 +104,6 @@ impl World {
     }
 
     /// Declares a durable classic queue with these messages on one member, as an application would.
-    #[doc(hidden)]
     pub fn declare_on(&mut self, at: usize, name: &str, messages: u64) {
         let mut queue = Queue::new(name, Kind::Classic, at, Seats::only(at));
         (queue.messages, queue.consumers) = (messages, 0);
@@ -121,7 +118,6 @@ impl World {
     }
 
     /// Declares a stream with one replica, on this member.
-    #[doc(hidden)]
     pub fn declare_stream_on(&mut self, at: usize, name: &str) {
         let mut stream = Queue::new(name, Kind::Quorum, at, Seats::only(at));
         stream.is_stream = true;

@@ -4,7 +4,6 @@ use crate::app::command::Command;
 
 /// An action key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[doc(hidden)]
 pub struct RowKey(pub(crate) RowAction);
 
 /// In the order of the bar.

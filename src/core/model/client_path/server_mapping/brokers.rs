@@ -70,7 +70,6 @@ impl Model {
     }
 
     /// Whether `backend` leads to the brokers' AMQP ports, but waits for HTTP requests.
-    #[doc(hidden)]
     pub fn expects_http(&self, on: &HostEntry, backend: &Backend) -> bool {
         let declared = on.balancer.as_ref().and_then(|it| it.backend.as_deref());
         let is_amqp = |server: &ServerRow| {

@@ -42,7 +42,6 @@ pub(crate) struct Destination {
 
 /// The protocol of a listener, as the broker names it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub struct Protocol<'a>(&'a str);
 
 impl Protocol<'_> {
@@ -73,7 +72,6 @@ impl Protocol<'_> {
 }
 
 #[derive(Debug, Clone, Copy)]
-#[doc(hidden)]
 pub struct SideServer<'a> {
     pub known: KnownServer<'a>,
     pub node: &'a NodeName,
@@ -89,7 +87,6 @@ struct Candidate<'a, S> {
     listed: Option<Protocol<'a>>,
 }
 
-#[doc(hidden)]
 impl KnownServer<'_> {
     /// `proxy/server`, as HAProxy and `lb-server` take it.
     pub fn full_name(&self) -> String {
@@ -103,7 +100,6 @@ impl KnownServer<'_> {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The side servers of a load balancer, by its last statistics.
     pub fn side_servers(&self, on: &HostName) -> Vec<SideServer<'_>> {

@@ -77,7 +77,6 @@ impl<'m> Logged<'m> {
     }
 
     /// The line in which it rejects an advert, if it has not been a backup since.
-    #[doc(hidden)]
     pub fn rejection(self) -> Option<&'m str> {
         let lines = self.log.iter().rev().map(Shown::raw);
         lines

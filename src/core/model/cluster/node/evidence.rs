@@ -117,13 +117,11 @@ impl Evidence {
     }
 
     /// Whether it is a member that does not know the cluster's users.
-    #[doc(hidden)]
     pub fn may_be_blank(&self) -> bool {
         self.listed == Some(true) && self.door == Response::OtherUsers
     }
 
     /// Whether its API is mute, but its host shows that it works.
-    #[doc(hidden)]
     pub fn still_works(&self) -> bool {
         self.door_fault
             .as_ref()
@@ -131,7 +129,6 @@ impl Evidence {
     }
 
     /// Whether nothing answers for it. A connection that was open when the link went looks mute.
-    #[doc(hidden)]
     pub fn is_unheard(&self) -> bool {
         let has_witness = self.service.is_some()
             || self.has_peers
@@ -145,7 +142,6 @@ impl Evidence {
         self.service.as_ref().is_some_and(so)
     }
 
-    #[doc(hidden)]
     pub const UNLISTED: &str = "the other members do not list it";
 
     /// The evidence as lines of text.

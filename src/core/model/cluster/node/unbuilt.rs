@@ -6,7 +6,6 @@ use crate::model::host::UnitState;
 
 impl Model {
     /// Whether several nodes are configured, no API or load balancer has ever answered, and no node has named a peer.
-    #[doc(hidden)]
     pub fn may_be_unbuilt(&self) -> bool {
         let mut statuses = self.statuses.values().filter_map(|status| status.last());
         self.brokers.values().all(|broker| broker.last().is_none())
@@ -30,7 +29,6 @@ impl Model {
 
 impl NodeView<'_> {
     /// Whether its host has neither its service nor a running broker.
-    #[doc(hidden)]
     pub fn lacks_broker(&self) -> bool {
         self.known.service.as_ref().is_some_and(|service| {
             service.unit == Some(UnitState::missing())

@@ -324,7 +324,6 @@ impl Message {
 
 impl Looked {
     /// The largest group first.
-    #[doc(hidden)]
     pub fn dead_letters(&self) -> Vec<DeadLetters> {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for died in self.messages.iter().filter_map(Message::died) {

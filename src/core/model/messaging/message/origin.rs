@@ -70,13 +70,11 @@ impl fmt::Display for Origin {
 
 impl Message {
     /// Whether the broker or a framework has set it aside.
-    #[doc(hidden)]
     pub fn is_dead_letter(&self) -> bool {
         !self.deaths.is_empty() || self.origin().is_some()
     }
 
     /// It goes before any `x-death`, which the frameworks' delayed retries leave behind.
-    #[doc(hidden)]
     pub fn origin(&self) -> Option<Origin> {
         let header = |name: &str| self.headers.get(name).and_then(Value::as_str);
         let (framework, place) = if let Some(address) = header(INPUT_ADDRESS) {

@@ -6,21 +6,16 @@ use crate::model::name::{QueueName, VhostName};
 /// The next messages that a tap has seen.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Tapped {
-    #[doc(hidden)]
     pub vhost: VhostName,
     /// The queue or the exchange.
-    #[doc(hidden)]
     pub source: QueueName,
     /// The last of them, for a screen.
-    #[doc(hidden)]
     pub messages: Vec<Message>,
     /// All of them as lines of an export, unless they go to a file.
-    #[doc(hidden)]
     pub lines: Vec<String>,
 }
 
 impl Tapped {
     /// How many messages a screen keeps.
-    #[doc(hidden)]
     pub const KEPT: usize = 200;
 }

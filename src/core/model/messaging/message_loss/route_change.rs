@@ -123,7 +123,6 @@ pub struct Consequences {
 
 impl Model {
     /// `None` if the virtual host was not read whole.
-    #[doc(hidden)]
     pub fn forecast(
         &self,
         vhost: &VhostName,

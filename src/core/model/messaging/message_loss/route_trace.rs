@@ -363,7 +363,6 @@ impl Arrival {
 }
 
 impl Model {
-    #[doc(hidden)]
     pub fn trace_route(
         &self,
         vhost: &VhostName,

@@ -258,7 +258,6 @@ impl Analysis<'_> {
 }
 
 impl Model {
-    #[doc(hidden)]
     pub fn side_effects(
         &self,
         disturbance: &Disturbance,

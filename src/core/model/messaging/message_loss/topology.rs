@@ -172,7 +172,6 @@ impl Topology {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The release series whose rules the model applies.
     pub fn series(&self, now: Moment) -> Series {

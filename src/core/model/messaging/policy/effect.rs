@@ -17,11 +17,9 @@ use std::collections::BTreeMap;
 static TYPES: [QueueType; 3] = [QueueType::Classic, QueueType::Quorum, QueueType::Stream];
 
 /// How many queues are tested on each key press, so that a preview appears at once.
-#[doc(hidden)]
 pub const PREVIEWED: usize = 20_000;
 
 /// The known queues up to that limit, and whether there are more.
-#[doc(hidden)]
 pub fn previewed(model: &Model) -> (&[QueueRow], bool) {
     let page = model.queues.last();
     let rows = page.map_or(&[][..], |page| page.rows.as_slice());
@@ -58,7 +56,6 @@ impl Ready {
     }
 
     /// Whether its pattern matches this queue, but the queue's type does not support all of its keys.
-    #[doc(hidden)]
     pub fn skips(&self, row: &QueueRow) -> bool {
         let kind = row.queue_type.as_ref().unwrap_or(&QueueType::Classic);
         row.vhost == self.rule.vhost
@@ -173,7 +170,6 @@ impl Policies {
 
     /// Every policy that may be in force on `row`, and `None` if it may have none. There are several
     /// if priorities are equal, or if a pattern cannot be evaluated here.
-    #[doc(hidden)]
     pub fn candidates(&self, row: &QueueRow) -> Vec<Option<&PolicyRule>> {
         let all = self
             .ready

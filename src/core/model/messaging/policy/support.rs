@@ -124,7 +124,6 @@ impl Support {
     }
 
     /// Whether the release is older than 3.11.
-    #[doc(hidden)]
     pub fn is_early(self) -> bool {
         !matches!(self, Before3_12_7 | Before4_0 | Current)
     }

@@ -375,7 +375,6 @@ impl Case<'_> {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// The sampled queues. One poll that fails, as while a member stops, ends no finding.
     pub fn sampled_queues(&self, now: Moment) -> &[QueueFlow] {

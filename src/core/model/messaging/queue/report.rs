@@ -46,7 +46,6 @@ pub struct QueueReport {
 
 impl QueueReport {
     /// Whether a consumer has no channel, so that the broker does not count what it takes.
-    #[doc(hidden)]
     pub fn has_uncounted_consumers(&self) -> bool {
         self.consumers
             .iter()

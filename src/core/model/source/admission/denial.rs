@@ -226,7 +226,6 @@ pub struct Ongoing<'m> {
     pub age: Duration,
 }
 
-#[doc(hidden)]
 impl Model {
     /// The refusals that go on, the most frequent first.
     pub fn ongoing_denials(&self, now: Moment) -> Vec<Ongoing<'_>> {

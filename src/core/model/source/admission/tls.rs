@@ -124,7 +124,6 @@ impl TlsListener {
     }
 }
 
-#[doc(hidden)]
 impl Model {
     /// HAProxy may serve other applications too.
     fn is_of_brokers(&self, host: &HostName, listener: &TlsListener) -> bool {

@@ -104,7 +104,6 @@ fn copy_hints(
 
 impl Answers {
     /// The answers without the path that a form proposes, which differs each time.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_copy(&self) -> Self {
         self.without(SAVE.key)

@@ -359,7 +359,6 @@ impl<'a> Batch<'a> {
 impl Step {
     /// What must hold when the messages of `call` go, with `later` more after them; and the question
     /// whose answer the move watches while it runs. Plans of earlier releases lack that one.
-    #[doc(hidden)]
     pub fn before_moving(&self, call: &MessageMove, later: u64) -> (Vec<Question>, Question) {
         let is_watch = |it: &Question| matches!(it, Question::RoomKnown { .. });
         let (watch, mut all): (Vec<_>, Vec<_>) = self.before.iter().cloned().partition(is_watch);
@@ -387,7 +386,6 @@ impl Step {
 
 impl Question {
     /// The queues whose room a move does not watch.
-    #[doc(hidden)]
     pub fn accepted_losses(&self) -> &[QueueName] {
         if let Self::RoomKnown { accepted, .. } = self {
             accepted

@@ -260,7 +260,6 @@ impl Model {
     }
 
     /// The messages that keep leaving this queue without being consumed.
-    #[doc(hidden)]
     pub fn deficit(&self, queue: &QueueFlow, now: Moment) -> Option<Deficit> {
         if !queue.is_work_queue() || queue.lacks_rates() || queue.stuck_letters > 0 {
             return None;
