@@ -15,26 +15,6 @@ pub struct ExplainArgs {
     pub id: Option<String>,
 }
 
-/// Rules that rmqtop reports under another id.
-const COVERED_BY: [(&str, &str); 8] = [
-    // The VIP's holder has no server left, though the standby has.
-    ("D5", "D4"),
-    // A node cannot join because of its cookie.
-    ("D7", "N1"),
-    // A node waits for the member that stopped last.
-    ("D8", "N1"),
-    // Queues are in a minority, and Khepri times out.
-    ("D9", "N5"),
-    // Classic queues are down with their node.
-    ("D12", "Q1"),
-    // Preemption moves the VIP, which drops all clients.
-    ("D21", "L14"),
-    // Clients use a broker's port on the VIP.
-    ("L1", "D14"),
-    // HAProxy's servers are not the cluster's members.
-    ("L3", "S4"),
-];
-
 /// Ids of checks in the plans and journals of earlier releases, each with the checks that it stood for.
 const RENAMED: [(&str, &[checks::Check]); 11] = [
     ("R3", &[checks::DEATH]),
@@ -75,12 +55,6 @@ const RENAMED: [(&str, &[checks::Check]); 11] = [
     ("R17", &[checks::COOKIE_CAN_MOVE]),
 ];
 
-/// D22 is no finding of its own.
-const EXPECTED: &str = "While a run stops a member, a load balancer or keepalived, \
-    the findings about that are marked as expected. They stay visible, but neither change the exit \
-    code of `check` nor call `--on-critical`. Any other fault counts as usual. `check` and \
-    `status` also know the runs of other machines; `watch` and the live screens do not.";
-
 /// Prints the explanation, or the list.
 pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
     let Some(id) = &args.id else {
@@ -100,14 +74,6 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         }
         return Ok(0);
     };
-    if id.eq_ignore_ascii_case("D22") {
-        out.line(&format!(
-            "{}  what a run causes is expected",
-            out.bold("D22")
-        ))?;
-        section("What it means", EXPECTED, out)?;
-        return Ok(0);
-    }
     if let Some((old, successors)) = renamed(id) {
         let ids = and(successors.iter().map(|check| check.id));
         out.line(&format!("{old} is now {ids}."))?;
@@ -117,24 +83,13 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         }
         return Ok(0);
     }
-    let Some((asked, own)) = covering(id) else {
-        return explain(id, out);
-    };
-    out.line(&format!("{asked} is covered by {own}."))?;
-    out.line("")?;
-    explain(own, out)
+    explain(id, out)
 }
 
 fn renamed(id: &str) -> Option<(&'static str, &'static [checks::Check])> {
     RENAMED
         .into_iter()
         .find(|(old, _)| old.eq_ignore_ascii_case(id))
-}
-
-fn covering(id: &str) -> Option<(&'static str, &'static str)> {
-    COVERED_BY
-        .into_iter()
-        .find(|(other, _)| other.eq_ignore_ascii_case(id))
 }
 
 fn explain(id: &str, out: &Out) -> anyhow::Result<u8> {
@@ -233,20 +188,4 @@ fn section(heading: &str, text: &str, out: &Out) -> anyhow::Result<()> {
         out.line(&format!("  {line}"))?;
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{COVERED_BY, covering, explanation, rules};
-
-    #[test]
-    fn a_covered_rule_leads_to_one_that_exists_and_hides_none() {
-        let exists =
-            |id: &str| explanation(id).is_some() || rules::ALL.iter().any(|rule| rule.id == id);
-        for (other, own) in COVERED_BY {
-            assert!(exists(own) && !exists(other), "{other}");
-        }
-        assert_eq!(covering("d5"), Some(("D5", "D4")));
-        assert_eq!(covering("D4"), None);
-    }
 }

@@ -218,30 +218,15 @@ pub struct Heading {
     pub order: Order,
 }
 
-/// Headings with their released titles and letters, which keep working.
-const FORMER_HEADINGS: [(&str, &str, char); 3] = [
-    ("UNUSUAL", "DOING", 'D'),
-    ("APPLIED", "UNDER IT", 'U'),
-    ("DETECTION TIME", "FAULT SEEN IN", 'F'),
-];
-
 impl Heading {
     /// Whether `name` is its id or its title, ignoring case.
     pub fn is_called(&self, name: &str) -> bool {
-        let former = self.former().map(|(_, title, _)| title);
-        let mut names = [self.column, self.title].into_iter().chain(former);
-        names.any(|it| it.eq_ignore_ascii_case(name))
+        self.column.eq_ignore_ascii_case(name) || self.title.eq_ignore_ascii_case(name)
     }
 
     /// Whether `shift` with this letter sorts by the column.
     pub(super) fn has_letter(&self, letter: Option<char>) -> bool {
-        letter.is_some_and(|it| it == self.letter || self.former().is_some_and(|was| was.2 == it))
-    }
-
-    fn former(&self) -> Option<(&'static str, &'static str, char)> {
-        FORMER_HEADINGS
-            .into_iter()
-            .find(|(title, ..)| *title == self.title)
+        letter == Some(self.letter)
     }
 
     /// The sorting when this column is first chosen.

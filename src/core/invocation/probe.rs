@@ -2,8 +2,6 @@
 //! being root. It has the reads of that host with their arguments fixed, and is called with the name of one.
 //! Reads that show a secret, or take a path, are not in it.
 
-mod revisions;
-
 use super::call::{Place, ScriptCall};
 use super::clients::{CountPublishers, ListSessions, SampleProcesses};
 use super::container::reseated;
@@ -27,17 +25,6 @@ use strum::IntoEnumIterator;
 /// Where a probe is installed, unless the configuration names another path.
 pub const USUAL_PATH: &str = "/usr/local/sbin/rmqtop-probe";
 
-/// The reads that earlier probes lack, the newest last. They keep working without them.
-const OPTIONAL: [&str; 5] = [
-    "sessions",
-    "publishers",
-    "listeners",
-    "history",
-    "processes",
-];
-/// The line of `lib/probe.sh` that came with `history`.
-const HISTORY_INPUT: &str = "[ \"$1\" != history ] || [ -t 0 ] || position=$(head -c 400)\n";
-
 /// The probe of one host, as this release and this configuration need it.
 #[derive(Debug, Clone)]
 pub struct HostProbe {
@@ -47,8 +34,6 @@ pub struct HostProbe {
     code: String,
     /// A digest of the code.
     version: String,
-    /// For each optional read, the version from before it was added.
-    earlier_versions: Vec<String>,
 }
 
 /// Why the output of a probe cannot be used.
@@ -69,27 +54,18 @@ pub enum ProbeError {
 
 impl HostProbe {
     pub fn new(inventory: &Inventory, host: &HostEntry, path: &str) -> Self {
-        let mut commands = commands(inventory, host);
+        let commands = commands(inventory, host);
         let version = |code: &str| Digest::of(code).as_str().chars().take(16).collect();
         let names = commands
             .iter()
             .map(|command| command.name.clone())
             .into_set();
         let whole = code(&commands);
-        let mut earlier_versions = vec![
-            version(&revisions::of_0_3(&whole)),
-            version(&revisions::of_0_4(&whole)),
-        ];
-        for name in OPTIONAL.iter().rev() {
-            commands.retain(|command| command.name != *name);
-            earlier_versions.insert(0, version(&revisions::undone(&code(&commands))));
-        }
         Self {
             host: host.name.clone(),
             path: path.to_owned(),
             names,
             version: version(&whole),
-            earlier_versions,
             code: whole,
         }
     }
@@ -130,22 +106,10 @@ impl HostProbe {
     }
 
     /// The output of the read itself.
-    pub fn answer<'a>(
-        &self,
-        read: &Read,
-        output: &'a str,
-        errors: &str,
-    ) -> Result<&'a str, ProbeError> {
+    pub fn answer<'a>(&self, output: &'a str, errors: &str) -> Result<&'a str, ProbeError> {
         let (path, host) = (self.path.clone(), self.host.clone());
         let (first, rest) = output.split_once('\n').unwrap_or((output, ""));
-        let place =
-            name_of(read).and_then(|name| OPTIONAL.iter().position(|optional| *optional == name));
-        let mut having_it = self
-            .earlier_versions
-            .iter()
-            .skip(place.map_or(0, |place| place + 1));
         match first.strip_prefix("rmqtop-probe ") {
-            Some(version) if having_it.any(|earlier| earlier == version) => Ok(rest),
             Some(version) if version == self.version => Ok(rest),
             Some(_) => Err(ProbeError::Outdated { path, host }),
             None => {
@@ -312,12 +276,7 @@ fn commands(inventory: &Inventory, host: &HostEntry) -> Vec<Command> {
 
 /// A function for each script, and the list of reads that calls them.
 fn code(commands: &[Command]) -> String {
-    let has_history = commands.iter().any(|command| command.name == "history");
-    let mut functions = vec![if has_history {
-        PROBE.to_owned()
-    } else {
-        PROBE.replace(HISTORY_INPUT, "")
-    }];
+    let mut functions = vec![PROBE.to_owned()];
     let mut arms = Vec::new();
     let header = |text: &str| ScriptFile::of(text).map_or("", ScriptFile::header);
     if commands

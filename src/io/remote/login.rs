@@ -26,9 +26,7 @@ impl HostLogin {
     /// The answer to `read`, from the output of its command.
     pub(super) fn answer(&self, read: &Read, mut output: Output) -> Result<Output, ProbeError> {
         if let Some(probe) = self.probe.as_ref().filter(|it| it.call(read).is_some()) {
-            output.stdout = probe
-                .answer(read, &output.stdout, &output.stderr)?
-                .to_owned();
+            output.stdout = probe.answer(&output.stdout, &output.stderr)?.to_owned();
         }
         Ok(output)
     }

@@ -54,42 +54,16 @@ fn it_accepts_only_the_name_of_a_read() {
 }
 
 #[test]
-fn the_released_probe_still_answers() {
-    for version in ["f6b3f33e10194ced", "3cd90301596d73a2", "b0ba5038bcb3ab5c"] {
-        let said = format!("rmqtop-probe {version}\n");
-        assert_eq!(probe("").answer(&Read::Nothing, &said, ""), Ok(""));
-    }
-}
-
-#[test]
 fn the_answer_of_another_probe_is_not_used() {
     let (installed, needed) = (probe(""), probe("services = { broker = 'mq' }"));
     let said = String::from_utf8(run(&installed, &["machine"], "").stdout).unwrap();
-    assert!(
-        installed
-            .answer(&Read::Nothing, &said, "")
-            .unwrap()
-            .starts_with("clock ")
-    );
+    assert!(installed.answer(&said, "").unwrap().starts_with("clock "));
     assert!(matches!(
-        needed.answer(&Read::Nothing, &said, ""),
+        needed.answer(&said, ""),
         Err(ProbeError::Outdated { .. })
     ));
     assert!(matches!(
-        needed.answer(&Read::Nothing, "", "sudo: no"),
+        needed.answer("", "sudo: no"),
         Err(ProbeError::NotRun { .. })
-    ));
-}
-
-#[test]
-fn the_probe_of_the_last_release_answers_all_but_the_optional_reads() {
-    let said = "rmqtop-probe f6b3f33e10194ced\nfine";
-    assert_eq!(probe("").answer(&Read::Nothing, said, ""), Ok("fine"));
-    let sessions = Read::Sessions(crate::invocation::clients::ListSessions {
-        socket: String::new(),
-    });
-    assert!(matches!(
-        probe("").answer(&sessions, said, ""),
-        Err(ProbeError::Outdated { .. })
     ));
 }

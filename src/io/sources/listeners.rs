@@ -10,7 +10,7 @@ use crate::config::Cluster;
 use crate::model::broker::Listener;
 use crate::model::inventory::{HostEntry, Inventory};
 use crate::model::observation::{Payload, SourceFailure, SourceId};
-use crate::model::path::Protocol;
+use crate::model::server_mapping::Protocol;
 use crate::model::source::listeners::{Bind, ListenerReport, PortFault, PortProbe};
 use crate::model::text::Shown;
 use crate::remote::way::{Endpoint, Way};
@@ -85,7 +85,7 @@ impl AskOne for Listeners {
             Box::pin(management::listeners(&self.api, &member))
         );
         let listeners = listeners?;
-        // Without SSH, or with an older probe, only the broker's own ports are known.
+        // Without SSH, only the broker's own ports are known.
         let mut report = told
             .ok()
             .and_then(Payload::try_as_listeners)

@@ -19,7 +19,7 @@ pub struct NodeRelease {
     pub permitted: Vec<String>,
     /// The users of connections whose frames are smaller than 4.1 accepts.
     pub small_frames: Vec<Shown>,
-    /// `None` if the node could not read them, or an older probe answered.
+    /// `None` if the node could not read them.
     #[serde(default)]
     pub extensions: Option<Box<Extensions>>,
 }

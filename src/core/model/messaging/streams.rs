@@ -23,7 +23,7 @@ pub struct StreamReport {
     /// The members that it counts; `None` if it has no leader.
     pub listed: Option<Vec<NodeName>>,
     pub streams: Vec<Stream>,
-    /// The members of the cluster. Like the other defaults, it is missing from the answer of an older probe.
+    /// The members of the cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub members: Vec<NodeName>,
     /// The Raft groups that belong to no queue, by name, without the metadata store.

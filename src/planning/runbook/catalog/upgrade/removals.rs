@@ -5,7 +5,7 @@ use super::upgrade_advice::series_of;
 use crate::model::broker::Version;
 use crate::model::node_release::{Extensions, NodeRelease};
 use crate::model::removed_settings::{REMOVED_SETTINGS, Removal, RemovedSetting, is_bundled};
-use crate::model::series::Series;
+use crate::model::upgrade_paths::Series;
 use crate::runbook::judge::disk::own_word;
 use crate::runbook::prelude::*;
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ impl<'a> Member<'a> {
     }
 
     fn extensions(&self) -> Result<&'a Extensions, String> {
-        let why = "the node could not read them, or an older probe answered";
+        let why = "the node could not read them";
         self.release
             .clone()
             .and_then(|it| it.extensions.as_deref().ok_or_else(|| why.to_owned()))
