@@ -199,17 +199,12 @@ pub fn command() -> clap::Command {
 pub fn main() -> u8 {
     let args: Vec<_> = std::env::args_os().collect();
     match options::parse(&args) {
-        Ok((command, options)) => run_with(command, options),
+        Ok((command, options)) => run(command, options),
         Err(error) => usage(&error),
     }
 }
 
-/// Runs the command and returns its exit code.
-pub fn run(cli: Cli) -> u8 {
-    run_with(cli.command, Options::from(&cli.common))
-}
-
-fn run_with(command: Option<Command>, mut options: Options) -> u8 {
+fn run(command: Option<Command>, mut options: Options) -> u8 {
     let common = &mut options.common;
     for path in common.config.iter_mut().chain(&mut common.log_file) {
         *path = crate::input::typed_path(&path);
@@ -269,9 +264,9 @@ async fn dispatch(command: Option<Command>, mut options: Options) -> anyhow::Res
             let cluster = cluster()?;
             status::run(&cluster, &args, &out.about(&cluster.name)).await
         }
-        Some(Command::Check(args)) => Box::pin(check::run_given(&options, &args, &out)).await,
+        Some(Command::Check(args)) => Box::pin(check::run(&options, &args, &out)).await,
         Some(Command::Fleet(args)) => {
-            fleet::run_with(options.clusters_to_ask()?, &args, &options, &out).await
+            fleet::run(options.clusters_to_ask()?, &args, &options, &out).await
         }
         Some(Command::Report(args)) => Box::pin(handover::run(&cluster()?, &args, &out)).await,
         Some(Command::Route(args)) => Box::pin(route::run(&options, &args, &out)).await,
@@ -282,7 +277,7 @@ async fn dispatch(command: Option<Command>, mut options: Options) -> anyhow::Res
             rights::run(&options.cluster()?, &args, &out).await
         }
         Some(Command::Rights(args)) => rights::run(&cluster()?, &args, &out).await,
-        Some(Command::Lint(args)) => lint::run_with(&args, &options, &out).await,
+        Some(Command::Lint(args)) => lint::run(&args, &options, &out).await,
         Some(Command::Explain(args)) => explain::run(&args, &out),
         Some(Command::List(list)) if !options.broker_logs.is_empty() => {
             list::given_logs::run(&options.broker_logs, &list, &out)
@@ -298,16 +293,16 @@ async fn dispatch(command: Option<Command>, mut options: Options) -> anyhow::Res
             run::run(&cluster, &mode(common, &cluster), &args, &out).await
         }
         Some(Command::Procedure(args)) => Box::pin(procedure::run(&options, args, &out)).await,
-        Some(Command::Runs(args)) => runs::run_with(&options, &args, &out).await,
-        Some(Command::Resume(args)) => Box::pin(resume::resume_with(&options, &args, &out)).await,
+        Some(Command::Runs(args)) => runs::run(&options, &args, &out).await,
+        Some(Command::Resume(args)) => Box::pin(resume::resume(&options, &args, &out)).await,
         Some(Command::Undo(args)) => Box::pin(undo::run(&options, args, &out)).await,
         Some(Command::Abandon(args)) => resume::abandon(common, &args, &out),
         Some(Command::Completions { shell }) => man::completions(shell),
         Some(Command::Man(args)) => man::run(&args),
         Some(Command::Init(args)) => init::run(&args, common).await,
         Some(Command::Demo(args)) => demo::run(&args, common, &out).await,
-        Some(Command::Monitor(args)) => console::run_with(options, args.rotate).await,
-        None => console::run_with(options, None).await,
+        Some(Command::Monitor(args)) => console::run(options, args.rotate).await,
+        None => console::run(options, None).await,
     }
 }
 

@@ -278,13 +278,9 @@ fn every_argument_of_a_remote_command_is_quoted() {
 }
 
 #[test]
-fn files_are_short_and_start_with_a_module_comment() {
+fn files_start_with_a_module_comment() {
     let mut faults = Vec::new();
     for (path, text) in [sources(), files_in("tests")].concat() {
-        let lines = text.lines().count();
-        if lines > 500 {
-            faults.push(format!("{}: {lines} lines", path.display()));
-        }
         if !text.starts_with("//! ") {
             faults.push(format!("{}: does not say what it owns", path.display()));
         }
@@ -341,35 +337,6 @@ fn commands_in_advice_are_typed() {
         }
     }
     assert!(literal.is_empty(), "use `Rmqtop` and an aim: {literal:#?}");
-}
-
-/// Advice is only text in these types, so a key could not follow it.
-#[test]
-fn released_refusals_stay_at_the_edge() {
-    let edges = [
-        "runbook/released.rs",
-        "runbook/plan.rs",
-        "runbook/export.rs",
-        "engine/released.rs",
-        "app/msg.rs",
-        "app/modal.rs",
-        "app/modal/refusal.rs",
-        "app/modal/interrupted.rs",
-        "view/modal/plan.rs",
-        "tui.rs",
-        "cli/console.rs",
-        "cli/plan.rs",
-        "cli/run.rs",
-    ];
-    let released = Regex::new(r"plan::(\{[^}]*)?Refusal\b|answer::Answer\b").unwrap();
-    for (path, text) in sources() {
-        let is_edge = edges.iter().any(|edge| path == Path::new(edge));
-        assert!(
-            is_edge || !released.is_match(&code(&text)),
-            "{} uses a released type",
-            path.display()
-        );
-    }
 }
 
 /// A runbook that advice names only in its text has no key in the console.

@@ -54,6 +54,9 @@ mod overview;
 mod pace;
 #[path = "console/partition.rs"]
 mod partition;
+#[cfg(test)]
+#[path = "support/planning.rs"]
+mod planning;
 #[path = "support/plans.rs"]
 mod plans;
 #[path = "console/policies.rs"]

@@ -58,6 +58,9 @@ mod next;
 mod one_address;
 #[path = "findings/pair.rs"]
 mod pair;
+#[cfg(test)]
+#[path = "support/planning.rs"]
+mod planning;
 #[path = "findings/queues.rs"]
 mod queues;
 #[path = "findings/recorded.rs"]
@@ -109,10 +112,10 @@ use clap::Parser;
 use cluster::{VIP, host, node};
 use rmqtop::cli::Cli;
 use rmqtop::findings::{self, Finding, Severity};
-use rmqtop::model::host::{ServiceReport, UnitState};
 use rmqtop::model::node::NodeState;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
-use rmqtop::model::path::MatchBasis;
+use rmqtop::model::server_mapping::MatchBasis;
+use rmqtop::model::services::{ServiceReport, UnitState};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vip::VipVerdict;
 use rmqtop::model::vrrp::Daemon;

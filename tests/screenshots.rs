@@ -16,14 +16,13 @@ mod stage;
 #[path = "screenshots/usage.rs"]
 mod usage;
 
+use crate::plans::answered;
 use plans::{kept, plan, refusal, run_events};
 use rmqtop::action::Runbook;
 use rmqtop::app::effect::Effect;
-use rmqtop::app::msg::{Msg, Proposed};
+use rmqtop::app::msg::{Msg, Planned};
 use rmqtop::cli::demo::{Demo, DemoArgs};
 use rmqtop::engine::Engine;
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
-use rmqtop::executor::record::{RunNews, Writer};
 use rmqtop::guard::Mode;
 use rmqtop::model::message::{Body, Death, Looked, Message};
 use rmqtop::model::name::NodeName;
@@ -31,7 +30,9 @@ use rmqtop::model::name::{QueueName, RunId, VhostName};
 use rmqtop::model::observation::{Observation, Payload, SourceKind};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vrrp::Daemon;
-use rmqtop::runbook::refused::Refused;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
+use rmqtop::runs::record::{RunNews, Writer};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Release};
 use rmqtop::view::glyphs::Charset;
@@ -208,10 +209,7 @@ fn draws_the_action_menu_confirmation_and_run() {
     shot(&mut stage, "actions", (120, 40));
     let effects = stage.press("enter");
     let plans::Asked { ticket } = plans::asked(&effects);
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     stage.passes(Duration::from_secs(1));
     stage.types("rabbit@rabbit-no");
     shot(&mut stage, "confirm", (120, 40));
@@ -232,15 +230,15 @@ fn draws_a_refusal() {
     let effects = stage.press("2 shift-g a enter");
     let plans::Asked { ticket } = plans::asked(&effects);
     let start = Runbook::StartApp.on(&NodeName::parse("rabbit@rabbit-node2").unwrap());
-    let refused = Refused {
+    let refused = Refusal {
         instead: Some(advice!(
             "Start rabbit@rabbit-node2 first: rmqtop run {}",
             start
         )),
-        ..refusal().into()
+        ..refusal()
     };
-    let answer = Box::new(Err(refused));
-    stage.update(Msg::Proposed(Proposed { ticket, answer }));
+    let answer = Err(refused);
+    stage.update(answered(ticket, answer));
     shot(&mut stage, "refused", (120, 40));
 }
 
@@ -452,11 +450,16 @@ async fn animates_a_fault_and_its_repair() {
 
     let demo = demo_with_a_stopped_app().await;
     let engine = demo.engine();
-    let Some(Effect::Plan { ticket, action }) = stage.press("s").into_iter().next() else {
+    let Some(Effect::Plan {
+        ticket,
+        action,
+        attested,
+    }) = stage.press("s").into_iter().next()
+    else {
         panic!("no plan was asked for")
     };
-    let answer = Box::new(engine.plan(&action).await);
-    stage.update(Msg::Planned { ticket, answer });
+    let answer = Box::new(engine.offer(&action, attested).await);
+    stage.update(Msg::Planned(Planned { ticket, answer }));
     stage.passes(Duration::from_secs(1));
     let caption = "s shows the plan. Nothing has changed yet.";
     film.add(&mut stage, 4, caption, "start the app of");

@@ -107,13 +107,8 @@ impl Advised {
     }
 }
 
-/// Polls every source once and prints what is wrong.
-pub async fn run(clusters: &[Cluster], args: &CheckArgs, out: &Out) -> anyhow::Result<u8> {
-    run_with(clusters, args, &[], out).await
-}
-
-/// Finds the clusters first. What needs no broker is printed even if that fails.
-pub(super) async fn run_given(
+/// Polls every source once and prints what is wrong. What needs no broker is printed even if no cluster is found.
+pub(super) async fn run(
     options: &super::options::Options,
     args: &CheckArgs,
     out: &Out,
@@ -146,11 +141,10 @@ pub(super) async fn run_given(
             boot.cause.as_deref().unwrap_or_default()
         ));
     }
-    run_with(&clusters?, args, &logs?, out).await
+    check_clusters(&clusters?, args, &logs?, out).await
 }
 
-/// Like `run`, with the logs that the operator gave.
-pub(super) async fn run_with(
+async fn check_clusters(
     clusters: &[Cluster],
     args: &CheckArgs,
     logs: &[GivenLog],

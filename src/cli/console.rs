@@ -15,7 +15,6 @@ use crate::config::Cluster;
 use crate::engine::run::RunHandle;
 use crate::engine::{Engine, recording};
 use crate::executor::journal;
-use crate::executor::record::{Kept, Review, RunNews, RunRecord};
 use crate::executor::state::StateDir;
 use crate::guard::{Confirmation, Denied, Mode};
 use crate::input::{self, Text};
@@ -30,12 +29,12 @@ use crate::model::observation::{Observation, SourceFailure, SourceKind};
 use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::runbook::fence::Attestation;
-use crate::runbook::plan::{Plan, Refusal};
-use crate::runbook::refused::Refused;
+use crate::runbook::plan::Plan;
 use crate::runs::offer::PlanOffer;
 use crate::runs::procedure::dialogue::{News, Order};
+use crate::runs::record::{Kept, RunNews, RunRecord};
 use crate::sources::Watch;
-use crate::tui::{self, Backend, Begun, Opening};
+use crate::tui::{self, Backend, Begun, Offered, Opening};
 use crate::view::glyphs::Charset;
 use crate::view::theme::Theme;
 use crate::view::theme::color::Depth;
@@ -53,25 +52,13 @@ const QUEUED: usize = 1024;
 const HISTORY_DELAY: Duration = Duration::from_secs(2);
 
 /// Runs the console until it is closed.
-pub async fn run(common: Common, rotate: Option<Duration>) -> anyhow::Result<u8> {
-    run_with(Options::from(&common), rotate).await
-}
-
-pub(super) async fn run_with(options: Options, rotate: Option<Duration>) -> anyhow::Result<u8> {
+pub(super) async fn run(options: Options, rotate: Option<Duration>) -> anyhow::Result<u8> {
     let cluster = options.cluster_to_ask()?;
-    open_with(cluster, options, rotate).await.map(|_left| 0)
+    open(cluster, options, rotate).await.map(|_left| 0)
 }
 
 /// Runs the console on this cluster, following switches to other clusters; returns how it exited.
-pub async fn open(
-    cluster: Cluster,
-    common: Common,
-    rotate: Option<Duration>,
-) -> anyhow::Result<Leaving> {
-    open_with(cluster, Options::from(&common), rotate).await
-}
-
-pub(super) async fn open_with(
+pub(super) async fn open(
     mut cluster: Cluster,
     mut options: Options,
     rotate: Option<Duration>,
@@ -148,22 +135,19 @@ pub(super) async fn show_at(
     let mut model = engine.empty_model();
     model.aim = aim_for(&setup, model.aim);
     // Boxed because the UI state is large.
-    let ended = Box::pin(tui::run_within(
-        tui::Session {
-            setup: Setup {
-                hints: views.is_ok(),
-                bell: common.bell,
-                views,
-                ..setup
-            },
-            inventory: engine.cluster.inventory.clone(),
-            theme: theme(common, depth(common))?,
-            observations,
-            backend: Box::new(client),
+    let ended = Box::pin(tui::run(tui::Session {
+        setup: Setup {
+            hints: views.is_ok(),
+            bell: common.bell,
+            views,
+            ..setup
         },
         model,
         opening,
-    ))
+        theme: theme(common, depth(common))?,
+        observations,
+        backend: Box::new(client),
+    }))
     .await;
     if matches!(ended, Ok(Leaving::Terminated) | Err(_)) {
         end_runs(&engine, left).await;
@@ -312,37 +296,25 @@ impl Backend for Client {
         })
     }
 
-    fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
-        let engine = self.engine.clone();
-        Box::pin(async move { engine.plan(&action).await })
-    }
-
-    fn offer(
-        &mut self,
-        action: Action,
-        attested: Attestation,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
+    fn offer(&mut self, action: Action, attested: Attestation) -> Offered {
         let engine = self.engine.clone();
         Box::pin(async move { engine.offer(&action, attested).await })
     }
 
-    fn offer_rest(&mut self, run: RunId) -> Option<BoxFuture<'static, Result<PlanOffer, Refused>>> {
+    fn offer_rest(&mut self, run: RunId) -> Offered {
         let engine = self.engine.clone();
-        Some(Box::pin(async move { engine.offer_rest(&run).await }))
+        Box::pin(async move { engine.offer_rest(&run).await })
     }
 
-    fn recheck(
-        &mut self,
-        confirmed: Arc<PlanOffer>,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
+    fn recheck(&mut self, confirmed: Arc<PlanOffer>) -> Offered {
         let engine = self.engine.clone();
         Box::pin(async move { engine.recheck(&confirmed).await })
     }
 
-    fn history(&mut self) -> Option<BoxFuture<'static, Chronicle>> {
+    fn history(&mut self) -> BoxFuture<'static, Chronicle> {
         let engine = self.engine.clone();
         let window = Window::day_before(crate::clock::now().wall);
-        Some(Box::pin(async move {
+        Box::pin(async move {
             tokio::time::sleep(HISTORY_DELAY).await;
             engine
                 .history(
@@ -352,7 +324,7 @@ impl Backend for Client {
                     &|_| (),
                 )
                 .await
-        }))
+        })
     }
 
     fn samples(
@@ -380,11 +352,6 @@ impl Backend for Client {
         self.engine.follow(self.pace.subscribe())
     }
 
-    fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>> {
-        let engine = self.engine.clone();
-        Box::pin(async move { engine.review(&run).await })
-    }
-
     fn resume_run(&mut self, record: RunRecord, confirmation: Confirmation) -> Begun {
         begun(self.engine.resume(record, &self.mode, &confirmation))
     }
@@ -394,14 +361,11 @@ impl Backend for Client {
         Box::pin(async move { engine.abandon(&record).await })
     }
 
-    fn follow_hosts(
-        &mut self,
-        hosts: watch::Receiver<Vec<HostName>>,
-    ) -> Option<mpsc::Receiver<Vec<Kept>>> {
-        Some(self.engine.follow_hosts(hosts))
+    fn follow_hosts(&mut self, hosts: watch::Receiver<Vec<HostName>>) -> mpsc::Receiver<Vec<Kept>> {
+        self.engine.follow_hosts(hosts)
     }
 
-    fn follow_procedures(&mut self) -> Option<mpsc::UnboundedReceiver<News>> {
+    fn follow_procedures(&mut self) -> mpsc::UnboundedReceiver<News> {
         let (service, news) = Service::start(Site {
             engine: self.engine.clone(),
             options: self.options.clone(),
@@ -409,7 +373,7 @@ impl Backend for Client {
             is_demo: self.is_demo,
         });
         self.procedures = Some(service);
-        Some(news)
+        news
     }
 
     fn order_procedure(&mut self, order: Order) {

@@ -6,7 +6,7 @@ use super::output::{Out, progress};
 use super::report::whole_seconds;
 use super::status::{Format, line, look, survey};
 use super::turns::Turns;
-use super::{Common, Options, console};
+use super::{Options, console};
 use crate::app::effect::Leaving;
 use crate::app::fleet::{ClusterLine, Fleet};
 use crate::config::Cluster;
@@ -48,16 +48,7 @@ struct Entry<'a> {
 }
 
 /// Polls all clusters concurrently and shows them.
-pub async fn run(
-    clusters: Vec<Cluster>,
-    args: &FleetArgs,
-    common: &Common,
-    out: &Out,
-) -> anyhow::Result<u8> {
-    run_with(clusters, args, &common.into(), out).await
-}
-
-pub(super) async fn run_with(
+pub(super) async fn run(
     clusters: Vec<Cluster>,
     args: &FleetArgs,
     options: &Options,
@@ -119,7 +110,7 @@ async fn show(clusters: Vec<Cluster>, options: &Options) -> anyhow::Result<u8> {
                     continue;
                 };
                 let chosen = options.or_cluster(Some(name));
-                match console::open_with(cluster.clone(), chosen, None).await {
+                match console::open(cluster.clone(), chosen, None).await {
                     Ok(Leaving::Done | Leaving::To(_)) => again(),
                     Ok(Leaving::RunLeft { .. } | Leaving::Terminated) => break Ok(0),
                     Err(error) => break Err(error),

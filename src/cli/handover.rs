@@ -9,10 +9,9 @@ use super::{kept, status};
 use crate::app::App;
 use crate::app::changes::Event;
 use crate::app::msg::Msg;
-use crate::app::{Setup, run::Run};
+use crate::app::{Setup, run_progress::Run};
 use crate::config::Cluster;
 use crate::executor::journal;
-use crate::executor::record::RunRecord;
 use crate::executor::state::StateDir;
 use crate::findings;
 use crate::findings::draft::Draft;
@@ -21,7 +20,8 @@ use crate::model::aim::Rmqtop;
 use crate::model::escape::markdown;
 use crate::model::format;
 use crate::model::moment::Moment;
-use crate::model::reach::Without;
+use crate::model::reachability::Without;
+use crate::runs::record::RunRecord;
 use crate::view::pane::panes;
 use anyhow::Context;
 use clap::Args;
@@ -124,7 +124,7 @@ pub(super) fn of_console(app: &App, now: Moment) -> String {
 }
 
 fn time(app: &App, at: Timestamp) -> String {
-    at.to_zoned(app.setup.zone.clone())
+    at.to_zoned_datetime(app.setup.zone.clone())
         .strftime("%F %T")
         .to_string()
 }
@@ -160,7 +160,7 @@ fn sections<'a>(
     runs: impl Iterator<Item = &'a RunRecord>,
     now: Moment,
 ) -> Vec<String> {
-    let taken = now.wall.to_zoned(app.setup.zone.clone());
+    let taken = now.wall.to_zoned_datetime(app.setup.zone.clone());
     let mut lines = vec![format!(
         "# {}, {}",
         markdown(&app.setup.cluster),

@@ -192,7 +192,9 @@ struct Page<'a> {
 
 impl Page<'_> {
     fn time(&self, at: Timestamp, format: &str) -> String {
-        at.to_zoned(self.zone.clone()).strftime(format).to_string()
+        at.to_zoned_datetime(self.zone.clone())
+            .strftime(format)
+            .to_string()
     }
 
     fn lines(&self, cluster: &str, chronicle: &Chronicle) -> Vec<String> {
@@ -270,7 +272,9 @@ impl Page<'_> {
         sources: &str,
         folded: usize,
     ) -> String {
-        let now = crate::clock::now().wall.to_zoned(self.zone.clone());
+        let now = crate::clock::now()
+            .wall
+            .to_zoned_datetime(self.zone.clone());
         let span = chronicle.window.describe(&now);
         let incidents = &chronicle.incidents;
         let lasted = |incident: &Incident| {

@@ -3,13 +3,11 @@
 
 use crate::executor::state::StateDir;
 use crate::findings;
-use crate::findings::Finding;
 use crate::findings::draft::Draft;
 use crate::findings::seen::Seen;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use anyhow::Context;
-use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fs;
@@ -43,12 +41,6 @@ pub fn read<T: DeserializeOwned + Default>(path: &Path) -> anyhow::Result<T> {
             serde_json::from_slice(&text).with_context(|| format!("parse {}", path.display()))
         }
     }
-}
-
-/// Marks each finding of `cluster` with when a command on this machine first saw it, and returns
-/// the stored history. Without a home directory there is no history, so every finding is new.
-pub fn recall(cluster: &str, findings: &mut [Finding], now: Timestamp) -> Seen {
-    update_history(cluster, |seen| seen.note(findings, now))
 }
 
 /// The findings of `model`, with what earlier commands on this machine have seen of that cluster.

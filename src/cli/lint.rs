@@ -1,6 +1,5 @@
 //! Owns `rmqtop lint`: reports defects in the given files as compiler-style diagnostics.
 
-use super::Common;
 use super::options::Options;
 use super::outcome::check_code;
 use super::output::{Out, announce, say};
@@ -71,11 +70,7 @@ pub(super) fn headlines(linted: &Linted, out: &Out) -> Vec<String> {
 }
 
 /// Reads the files and prints what is wrong in them.
-pub async fn run(args: &LintArgs, common: &Common, out: &Out) -> anyhow::Result<u8> {
-    run_with(args, &common.into(), out).await
-}
-
-pub(super) async fn run_with(args: &LintArgs, options: &Options, out: &Out) -> anyhow::Result<u8> {
+pub(super) async fn run(args: &LintArgs, options: &Options, out: &Out) -> anyhow::Result<u8> {
     let linted = if args.files.is_empty() {
         let cluster = options.cluster_to_ask()?;
         announce(&cluster);

@@ -3,10 +3,10 @@
 use super::output::Out;
 use super::run::Format;
 use crate::action::Action;
-use crate::executor::event::{Noticed, RunEvent, RunEventKind, RunOutcome, StepOutcome};
-use crate::executor::record::RunRecord;
 use crate::invocation::brief;
 use crate::runbook::plan::{Plan, Step};
+use crate::runs::event::{Noticed, RunEvent, RunEventKind, RunOutcome, StepOutcome};
+use crate::runs::record::RunRecord;
 use std::io::IsTerminal;
 
 /// How many lines of its output a step shows if it went wrong.

@@ -397,7 +397,7 @@ pub(super) fn time_since(text: &str) -> Result<Duration, String> {
     crate::model::moment::duration(text).or_else(|_no_duration| {
         let now = crate::clock::now()
             .wall
-            .to_zoned(jiff::tz::TimeZone::system());
+            .to_zoned_datetime(jiff::tz::TimeZone::system());
         let window = Window::parse(Some(text), None, &now).map_err(|error| error.to_string())?;
         Ok(window.until.duration_since(window.since).unsigned_abs())
     })
@@ -410,7 +410,7 @@ fn given_window(matches: &ArgMatches) -> Result<Option<Window>, clap::Error> {
     let [since, until] = ["since", "until"].map(|id| own.get_one::<String>(id).map(String::as_str));
     let now = crate::clock::now()
         .wall
-        .to_zoned(jiff::tz::TimeZone::system());
+        .to_zoned_datetime(jiff::tz::TimeZone::system());
     let window = since
         .or(until)
         .map(|_| Window::parse(since, until, &now))

@@ -1,7 +1,7 @@
 //! Owns the exit codes, and the pure functions that map results to them.
 
-use crate::executor::event::RunOutcome;
 use crate::findings::Severity;
+use crate::runs::event::RunOutcome;
 
 /// An error outside the work itself: configuration, terminal or output.
 pub const TROUBLE: u8 = 1;

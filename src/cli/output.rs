@@ -1,8 +1,8 @@
 //! Owns terminal output: data goes to standard output, messages to standard error, and colour is
 //! used only when enabled.
 
+use super::ColorChoice;
 use super::options::Options;
-use super::{ColorChoice, Common};
 use crate::config::Cluster;
 use crate::engine::Engine;
 use crate::findings::Severity;
@@ -27,10 +27,6 @@ pub struct Out {
 
 impl Out {
     /// Decides once: `NO_COLOR` (set and not empty) and redirected output turn `auto` off.
-    pub fn new(common: &Common) -> Self {
-        Self::of(&common.into())
-    }
-
     pub(super) fn of(options: &Options) -> Self {
         let colored = match options.common.color {
             ColorChoice::Always => true,

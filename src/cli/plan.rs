@@ -8,8 +8,7 @@ use crate::config::Cluster;
 use crate::findings::Severity;
 use crate::runbook::draft::Proposal;
 use crate::runbook::export::{self, Repeats, Ways};
-use crate::runbook::plan::{Plan, Refusal};
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::summary::{self, Topic};
 use crate::view::summary::{GUTTER, Row, fitted, short};
 use clap::{Args, ValueEnum};
@@ -55,7 +54,7 @@ pub async fn run(cluster: &Cluster, args: &PlanArgs, out: &Out) -> anyhow::Resul
 
 /// Prints a plan or its refusal; on a terminal only the summary, unless it `is_verbose`.
 pub(super) fn print_for_reader(
-    proposed: &Result<Proposal, Refused>,
+    proposed: &Result<Proposal, Refusal>,
     cluster: &Cluster,
     format: Format,
     is_verbose: bool,
@@ -64,10 +63,9 @@ pub(super) fn print_for_reader(
     let is_short = !is_verbose && format == Format::Text && std::io::stdout().is_terminal();
     let proposal = match proposed {
         Ok(proposal) => proposal,
-        Err(refused) => {
-            let refusal = &Refusal::from(refused.clone());
+        Err(refusal) => {
             let text = match format {
-                Format::Text if is_short => summary::refusal(refused),
+                Format::Text if is_short => summary::refusal(refusal),
                 Format::Text | Format::Sh => export::refusal_text(refusal),
                 Format::Json => export::refusal_json(refusal)?,
                 Format::Markdown => export::refusal_markdown(refusal),
@@ -86,7 +84,7 @@ pub(super) fn print_for_reader(
         Format::Text => export::plan_text(&proposal.plan, Repeats::Folded),
         Format::Json => export::plan_json(&proposal.plan)?,
         Format::Markdown => export::plan_markdown(&proposal.plan),
-        Format::Sh => export::aimed_script(
+        Format::Sh => export::plan_script(
             &proposal.plan,
             ways(cluster),
             &out.about(&cluster.name).aim(),
@@ -168,20 +166,4 @@ pub(super) fn ways(cluster: &Cluster) -> Ways<'_> {
         sudo: &cluster.sudo,
         inventory: &cluster.inventory,
     }
-}
-
-/// Prints a plan or its refusal.
-pub fn print(
-    planned: &Result<Plan, Refusal>,
-    cluster: &Cluster,
-    format: Format,
-    out: &Out,
-) -> anyhow::Result<u8> {
-    print_for_reader(
-        &planned.clone().map(Proposal::from).map_err(Refused::from),
-        cluster,
-        format,
-        true,
-        out,
-    )
 }

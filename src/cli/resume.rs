@@ -10,12 +10,12 @@ use super::runs::id_of;
 use super::{Common, Options, mode, outcome, procedure};
 use crate::engine::{Engine, NotResumable, prepare, resumable};
 use crate::executor::journal::JournalError;
-use crate::executor::record::{Review, RunRecord};
-use crate::executor::report;
 use crate::executor::state::{StateDir, StatePlace};
 use crate::guard::{self, Execute, Mode, ReadOnly};
 use crate::model::name::RunId;
 use crate::runs::offer::{PlanOffer, Resumption};
+use crate::runs::record::{Review, RunRecord};
+use crate::runs::report;
 use crate::view::summary;
 use clap::Args;
 use std::io::IsTerminal;
@@ -46,15 +46,7 @@ pub struct AbandonArgs {
 }
 
 /// Shows the remaining steps of a run and, if requested and confirmed, runs them.
-pub async fn resume(common: &Common, args: &ResumeArgs, out: &Out) -> anyhow::Result<u8> {
-    resume_with(&common.into(), args, out).await
-}
-
-pub(super) async fn resume_with(
-    options: &Options,
-    args: &ResumeArgs,
-    out: &Out,
-) -> anyhow::Result<u8> {
+pub(super) async fn resume(options: &Options, args: &ResumeArgs, out: &Out) -> anyhow::Result<u8> {
     let run = id_of(&args.id)?;
     let state = StateDir::of_user().map_err(failed)?;
     if let Some(record) = procedure::record(&state, &run)? {

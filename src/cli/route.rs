@@ -3,7 +3,7 @@
 use super::options::Options;
 use super::outcome;
 use super::output::{Out, announce, say};
-use crate::model::fate::route_trace::TraceError;
+use crate::model::message_loss::route_trace::TraceError;
 use crate::model::name::VhostName;
 use crate::runbook;
 use crate::runbook::arg::Answers;
@@ -94,7 +94,7 @@ pub(super) async fn run(options: &Options, args: &RouteArgs, out: &Out) -> anyho
 /// The message, as the action that would publish it.
 fn described(args: &RouteArgs, vhost: &VhostName) -> anyhow::Result<crate::action::Action> {
     let mut answers = Answers::default();
-    let exchange = crate::model::fate::route_trace::exchange_label(&args.exchange);
+    let exchange = crate::model::message_loss::route_trace::exchange_label(&args.exchange);
     let given = [
         ("exchange", exchange.raw()),
         ("key", args.key.as_deref().unwrap_or_default()),

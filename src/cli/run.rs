@@ -13,18 +13,17 @@ use crate::config::Cluster;
 use crate::engine::prepare::StartError;
 use crate::engine::run::RunHandle;
 use crate::executor::control::{Controller, Stop};
-use crate::executor::event::RunOutcome;
 use crate::executor::hosts::HostLockError;
 use crate::executor::lock::LockError;
-use crate::executor::record::RunRecord;
 use crate::guard::{Execute, Mode};
 use crate::model::aim::Rmqtop;
 use crate::model::name::RunId;
 use crate::runbook::arg::fields::Fields;
 use crate::runbook::draft::Proposal;
-use crate::runbook::plan::Refusal;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
+use crate::runs::event::RunOutcome;
 use crate::runs::offer::PlanOffer;
+use crate::runs::record::RunRecord;
 use anyhow::Context;
 use clap::{Args, ValueEnum};
 use std::ops::ControlFlow::{Break, Continue};
@@ -155,7 +154,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
 
 /// Shows the plan, unless the run's event stream will start with it.
 fn show(
-    planned: &Result<Proposal, Refused>,
+    planned: &Result<Proposal, Refusal>,
     cluster: &Cluster,
     args: &RunArgs,
     execute: Execute,
@@ -166,7 +165,7 @@ fn show(
             plan::print_for_reader(planned, cluster, format, args.verbose, out)?;
         }
         (None, Err(refusal)) => {
-            let line = serde_json::json!({ "event": "refused", "refusal": Refusal::from(refusal.clone()) });
+            let line = serde_json::json!({ "event": "refused", "refusal": refusal });
             out.line(&line.to_string())?;
         }
         (None, Ok(Proposal { plan, .. })) if execute == Execute::No => {

@@ -2,21 +2,21 @@
 
 mod hosts;
 
+use super::Options;
 use super::outcome;
 use super::output::{Out, failed, say};
 use super::report::whole_seconds;
 use super::run::{self as running, Format as RunFormat};
-use super::{Common, Options};
 use crate::engine::follow::{Ending, follow_run};
-use crate::executor::event::RunOutcome;
 use crate::executor::journal;
 use crate::executor::lock::ClusterLock;
-use crate::executor::record::RunRecord;
-use crate::executor::report;
 use crate::executor::state::StateDir;
 use crate::model::name::RunId;
 use crate::runbook::export;
+use crate::runs::event::RunOutcome;
 use crate::runs::procedure::ProcedureRecord;
+use crate::runs::record::RunRecord;
+use crate::runs::report;
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use serde::Serialize;
@@ -73,11 +73,7 @@ struct Row<'a> {
 }
 
 /// Prints the journal.
-pub async fn run(common: &Common, args: &RunsArgs, out: &Out) -> anyhow::Result<u8> {
-    run_with(&common.into(), args, out).await
-}
-
-pub(super) async fn run_with(options: &Options, args: &RunsArgs, out: &Out) -> anyhow::Result<u8> {
+pub(super) async fn run(options: &Options, args: &RunsArgs, out: &Out) -> anyhow::Result<u8> {
     let id = args.id.as_deref().map(id_of).transpose()?;
     if args.hosts {
         return hosts::run(options, args, id.as_ref(), out).await;
@@ -139,7 +135,7 @@ fn script(options: &Options, record: &RunRecord) -> anyhow::Result<String> {
     let mut options = options.clone();
     options.common.cluster = Some(record.plan.cluster.clone());
     let cluster = options.cluster()?;
-    Ok(export::aimed_script(
+    Ok(export::plan_script(
         &record.plan,
         super::plan::ways(&cluster),
         &options.aim(),

@@ -23,7 +23,10 @@ use std::path::{Path, PathBuf};
 /// If the file cannot be created or written.
 pub fn save(app: &App, theme: &Theme, form: SavedAs) -> anyhow::Result<PathBuf> {
     let now = clock::now();
-    let shown_at = app.shown_at(now).wall.to_zoned(app.setup.zone.clone());
+    let shown_at = app
+        .shown_at(now)
+        .wall
+        .to_zoned_datetime(app.setup.zone.clone());
     let name = format!(
         "rmqtop-{}-{}-{}.{}",
         plain(&app.setup.cluster),

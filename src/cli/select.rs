@@ -49,6 +49,7 @@ impl Options {
         self.choose(Questions::Never)
     }
 
+    /// Prompts once for each password whose variable is not set, if there is a terminal.
     pub(super) fn cluster_to_ask(&self) -> anyhow::Result<Cluster> {
         with_passwords(self.choose(Questions::Allowed)?)
     }
@@ -136,11 +137,6 @@ fn probing(common: &Common, cluster: Cluster) -> Cluster {
     }
 }
 
-/// Every configured cluster, after prompting for any missing passwords.
-pub fn clusters_to_ask(common: &Common) -> anyhow::Result<Vec<Cluster>> {
-    Options::from(common).clusters_to_ask()
-}
-
 /// Validates the settings that the config parser cannot check: colours and accepted ids.
 fn understood(cluster: &Cluster) -> anyhow::Result<()> {
     let name = &cluster.name;
@@ -222,12 +218,6 @@ fn commands(common: &Common, config: &Config) -> anyhow::Result<Vec<&'static Com
     let lists: Vec<_> = panes.lists().collect();
     let commands = rebound(panes.commands(), &lists, &config.keys);
     commands.with_context(|| format!("in {}", path.display()))
-}
-
-/// Like `cluster`, for commands that query the cluster: prompts once for each password whose
-/// variable is not set, if there is a terminal.
-pub fn cluster_to_ask(common: &Common) -> anyhow::Result<Cluster> {
-    Options::from(common).cluster_to_ask()
 }
 
 fn with_passwords(mut cluster: Cluster) -> anyhow::Result<Cluster> {

@@ -11,14 +11,14 @@ use crate::config::Cluster;
 use crate::engine::Engine;
 use crate::findings::draft::Draft;
 use crate::findings::needs;
-use crate::findings::{self, Finding};
+use crate::findings::{self};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
-use crate::model::balancer::{Backend, ServerRow};
 use crate::model::client_errors::GivenLog;
 use crate::model::collections::IntoTree;
 use crate::model::format::{age, bytes};
 use crate::model::haproxy_counters::Counters;
+use crate::model::haproxy_stats::{Backend, ServerRow};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::NodeState;
@@ -425,11 +425,6 @@ fn vips(model: &Model, now: Moment, out: &Out) -> Vec<String> {
         }
     }
     lines
-}
-
-/// A finding as lines: the title, then its evidence.
-pub fn words(finding: &Finding, out: &Out) -> Vec<String> {
-    describe(&finding.to_draft(), out)
 }
 
 pub(super) fn describe(finding: &Draft, out: &Out) -> Vec<String> {

@@ -3,7 +3,6 @@
 use super::alarm;
 use super::output::Out;
 use crate::config::Cluster;
-use crate::executor::record::{Kept, RunNews, RunRecord};
 use crate::findings::criticals::Criticals;
 use crate::findings::runs::RunClues;
 use crate::findings::{self, Finding};
@@ -13,6 +12,7 @@ use crate::model::name::{HostName, RunId};
 use crate::model::observation::Observation;
 use crate::model::source::Pace;
 use crate::runs::learn_runs;
+use crate::runs::record::{Kept, RunNews, RunRecord};
 use crate::timeline::{Change, Differences};
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;

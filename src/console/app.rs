@@ -32,12 +32,12 @@ pub use input::availability;
 pub use input::command;
 pub use input::keymap;
 pub use input::navigate;
-pub use input::text_field as field;
-pub use polling::refresh_rate as pace;
-pub use runbooks::fetched_messages as looked;
+pub use input::text_field;
+pub use polling::refresh_rate;
+pub use runbooks::fetched_messages;
 pub use runbooks::offers;
-pub use runbooks::run_list as runs;
-pub use runbooks::run_progress as run;
+pub use runbooks::run_list;
+pub use runbooks::run_progress;
 
 use crate::action::Action;
 use crate::app::runbooks::message_browser::FilterTarget;
@@ -51,14 +51,13 @@ use crate::model::inventory::Inventory;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::observation::Observation;
+use crate::model::observation::SourceKind;
 use crate::model::policy::usage::PolicyUse;
-use crate::runbook::draft::Proposal;
 use crate::runs::learn_runs;
 use crate::runs::procedure::learn_procedures;
 use changes::{Changes, News, RunNote};
 use command::CommandSpec;
 use effect::{Effect, Leaving};
-use field::Field;
 use focus::{Pane, Panes, Side, Trail};
 use keymap::Keymap;
 use lints::Lints;
@@ -67,14 +66,15 @@ use loss::Loss;
 use modal::Modal;
 use modal::form::Form;
 use modal::palette::{DemoScenario, Entry};
-use msg::{Awaited, Fit, Msg, Ticket};
+use msg::{Fit, Msg, Planned, Ticket};
 use notice::{Notice, Tone};
 use past::Past;
 use polling::on_demand::Polled;
-use runs::Runs;
+use run_list::Runs;
 pub use setup::Setup;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use text_field::Field;
 use wall::Wall;
 
 /// Observations kept while the console is paused; the oldest are dropped first.
@@ -165,7 +165,7 @@ pub struct App {
     quick_look: Option<Ticket>,
     /// The survey that follows a confirmation.
     pub(crate) recheck: Option<Ticket>,
-    pub(crate) awaited: Awaited,
+    pub(crate) awaited: Vec<SourceKind>,
     /// Whether runs are shown with their commands and output.
     pub(crate) shows_commands: bool,
     tickets: u64,
@@ -238,7 +238,7 @@ impl App {
             alternative: 0,
             quick_look: None,
             recheck: None,
-            awaited: Awaited::default(),
+            awaited: Vec::new(),
             shows_commands: false,
             tickets: 0,
             fit: Fit::default(),
@@ -316,19 +316,13 @@ impl App {
             Msg::Reported(Ok(words)) => self.say(Tone::Plain, words, now),
             Msg::Resized { width, height } => self.resized((width, height)),
             Msg::Observed(batch) => self.observed(batch, now),
-            Msg::Planned { ticket, answer } => {
+            Msg::Planned(Planned { ticket, answer }) => {
                 self.find_kept_keys(now);
-                let answer = answer.map(|plan| Proposal::from(plan).into());
-                return self.planned(ticket, answer.map_err(Into::into), now);
-            }
-            Msg::Proposed(it) => {
-                self.find_kept_keys(now);
-                return self.planned(it.ticket, *it.answer, now);
+                return self.planned(ticket, *answer, now);
             }
             Msg::Rechecked(answer) => return self.rechecked(answer, now),
             Msg::Awaited(sources) => self.awaited = sources,
             Msg::CopyFolder(folder) => self.model.copy_folder = folder,
-            Msg::Reviewed { ticket, answer } => self.reviewed(ticket, *answer, now),
             Msg::Abandoned { run, answer } => match answer {
                 Ok(()) => {
                     let words = format!("{run} is closed; the cluster stays as it is");
@@ -343,9 +337,9 @@ impl App {
             Msg::Glanced { cluster, line } => {
                 self.asked.others.insert(cluster, *line);
             }
-            Msg::Procedure(news) => self.learn_of_procedures(news.0, now),
+            Msg::Procedure(news) => self.learn_of_procedures(news, now),
             Msg::Runs(news) => return self.heard(news, now),
-            Msg::HostJournals(news) => return self.heard(self.runs.news_of(news.0), now),
+            Msg::HostJournals(news) => return self.heard(self.runs.news_of(news), now),
             Msg::Gathered(batch) => {
                 self.observed(batch, now);
                 self.turn_pane(now);

@@ -17,22 +17,18 @@ use crate::guard::Confirmation;
 use crate::model::Model;
 use crate::model::incidents::Chronicle;
 use crate::model::incidents::traffic::{ChartSeries, SampleQuery};
-use crate::model::inventory::Inventory;
 use crate::model::message::export::CopyFolder;
 use crate::model::name::{HostName, RunId};
 use crate::model::observation::{Observation, SourceFailure, SourceKind};
 use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
-use crate::runbook::draft::Proposal;
-use crate::runbook::fence::{Attestation, Fence};
-use crate::runbook::fingerprint;
-use crate::runbook::loss::Consent;
-use crate::runbook::plan::{Plan, Refusal};
-use crate::runbook::refused::Refused;
-use crate::runs::offer::{Origin, PlanOffer, PlanRequest};
+use crate::runbook::fence::Attestation;
+use crate::runbook::plan::Plan;
+use crate::runbook::refusal::Refusal;
+use crate::runs::offer::PlanOffer;
 use crate::runs::procedure::dialogue::{News, Order};
-use crate::runs::record::{Kept, Review, RunNews, RunRecord};
+use crate::runs::record::{Kept, RunNews, RunRecord};
 use crate::view::pane;
 use crate::view::theme::Theme;
 use futures_util::future::BoxFuture;
@@ -47,8 +43,9 @@ use tokio::sync::{mpsc, watch};
 pub struct Session {
     /// Names, colour and whether anything may be changed.
     pub setup: Setup,
-    /// The inventory that the operator declared.
-    pub inventory: Inventory,
+    /// What the configuration says of the cluster.
+    pub model: Model,
+    pub opening: Opening,
     /// Colours and symbols.
     pub theme: Theme,
     /// The sources' observations. The channel closes when no more will come.
@@ -65,10 +62,10 @@ impl std::fmt::Debug for Session {
     }
 }
 
-/// What the command line adds to a `Session`.
+/// What is on screen at the start.
 #[derive(Debug, Default)]
 pub struct Opening {
-    /// The thing whose details are open at the start.
+    /// The thing whose details are open.
     pub landing: Option<Subject>,
     /// What the demo can play.
     pub scenarios: Vec<DemoScenario>,
@@ -78,6 +75,9 @@ pub struct Opening {
 /// permitted, as text for the operator.
 pub type Begun = Result<Box<RunRecord>, String>;
 
+/// A plan that waits for its confirmation, or its refusal, once the cluster has been read.
+pub type Offered = BoxFuture<'static, Result<PlanOffer, Refusal>>;
+
 /// Everything that the console needs from outside this process. Nothing here blocks: slow operations
 /// return a future or a channel.
 pub trait Backend: Send {
@@ -86,7 +86,7 @@ pub trait Backend: Send {
     /// Polls every source now.
     fn poll_now(&mut self);
     /// Polls the state of the members and load balancers now.
-    fn poll_members(&mut self) {}
+    fn poll_members(&mut self);
     /// Pauses or resumes polling, or lets it rest.
     fn set_pace(&mut self, pace: Pace);
     /// Also polls these sources, until the next call names others: only one pane shows their data.
@@ -96,89 +96,22 @@ pub trait Backend: Send {
     /// Polls another configured cluster for its state.
     fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>>;
     /// Re-reads what `action` depends on and plans it. Changes nothing.
-    fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>>;
-    /// Like `plan`, for an operator who accepts the loss of messages.
-    fn plan_accepting_loss(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
-        self.plan(action)
-    }
-    /// Like `plan`, for an operator who attests that the lost hosts stay off.
-    fn plan_fenced(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
-        self.plan(action)
-    }
-    /// The one of those three that fits, with the plan's summary.
-    fn propose(
-        &mut self,
-        action: Action,
-        attested: Attestation,
-    ) -> BoxFuture<'static, Result<Proposal, Refused>> {
-        let plan = match attested.consent {
-            _ if attested.fence == Fence::Attested => self.plan_fenced(action),
-            Consent::Given => self.plan_accepting_loss(action),
-            Consent::Withheld => self.plan(action),
-        };
-        Box::pin(async { Ok(Proposal::from(plan.await?)) })
-    }
-    /// Like `propose`, with what `recheck` needs.
-    fn offer(
-        &mut self,
-        action: Action,
-        attested: Attestation,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
-        let proposal = self.propose(action.clone(), attested);
-        let origin = Origin::Request(Arc::new(PlanRequest {
-            action,
-            attested,
-            input: None,
-        }));
-        Box::pin(async { Ok(PlanOffer::new(proposal.await?, origin)) })
-    }
-    /// Like `review`, with what `recheck` needs; `None` leaves it to `review`.
-    fn offer_rest(
-        &mut self,
-        _run: RunId,
-    ) -> Option<BoxFuture<'static, Result<PlanOffer, Refused>>> {
-        None
-    }
+    fn offer(&mut self, action: Action, attested: Attestation) -> Offered;
+    /// Re-reads the cluster to see what is left of a run. Changes nothing.
+    fn offer_rest(&mut self, run: RunId) -> Offered;
     /// Plans a confirmed offer again, and notes how the two differ. Changes nothing.
-    fn recheck(
-        &mut self,
-        confirmed: Arc<PlanOffer>,
-    ) -> BoxFuture<'static, Result<PlanOffer, Refused>> {
-        let proposal = match &confirmed.origin {
-            Origin::Request(request) => self.propose(request.action.clone(), request.attested),
-            Origin::Caller | Origin::Resumption(_) => self.propose(
-                confirmed.proposal.plan.action.clone(),
-                Attestation::default(),
-            ),
-        };
-        Box::pin(async move {
-            let fresh = proposal.await?;
-            let changes =
-                fingerprint::differences(&confirmed.proposal.plan.basis, &fresh.plan.basis);
-            Ok(confirmed.renewed(fresh, changes))
-        })
-    }
+    fn recheck(&mut self, confirmed: Arc<PlanOffer>) -> Offered;
     /// What happened in the last day. Called once, with `start`.
-    fn history(&mut self) -> Option<BoxFuture<'static, Chronicle>> {
-        None
-    }
-
+    fn history(&mut self) -> BoxFuture<'static, Chronicle>;
     /// The brokers' samples for a long chart.
     fn samples(
         &mut self,
-        _query: SampleQuery,
-    ) -> BoxFuture<'static, Result<ChartSeries, SourceFailure>> {
-        Box::pin(async { Ok(ChartSeries::default()) })
-    }
-
+        query: SampleQuery,
+    ) -> BoxFuture<'static, Result<ChartSeries, SourceFailure>>;
     /// The sources that a plan is waiting for.
-    fn pending(&self) -> Vec<SourceKind> {
-        Vec::new()
-    }
+    fn pending(&self) -> Vec<SourceKind>;
     /// Where purged messages can be saved, if they can be fetched from the cluster that `model` shows.
-    fn copy_folder(&mut self, _model: &Model) -> BoxFuture<'static, Option<CopyFolder>> {
-        Box::pin(async { None })
-    }
+    fn copy_folder(&mut self, model: &Model) -> BoxFuture<'static, Option<CopyFolder>>;
     /// Runs a plan that was shown and confirmed; `guard` compares what was typed. `follow` reports
     /// its events.
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun;
@@ -186,20 +119,11 @@ pub trait Backend: Send {
     /// with `start`.
     fn follow(&mut self) -> mpsc::Receiver<RunNews>;
     /// Follows the runs of other machines, each time that it is sent hosts to ask. Called once, with `start`.
-    fn follow_hosts(
-        &mut self,
-        _hosts: watch::Receiver<Vec<HostName>>,
-    ) -> Option<mpsc::Receiver<Vec<Kept>>> {
-        None
-    }
+    fn follow_hosts(&mut self, hosts: watch::Receiver<Vec<HostName>>) -> mpsc::Receiver<Vec<Kept>>;
     /// News of the cluster's procedures. Called once, with `start`.
-    fn follow_procedures(&mut self) -> Option<mpsc::UnboundedReceiver<News>> {
-        None
-    }
+    fn follow_procedures(&mut self) -> mpsc::UnboundedReceiver<News>;
     /// Answered through `follow_procedures`.
-    fn order_procedure(&mut self, _order: Order) {}
-    /// Re-reads the cluster to see what is left of a run. Changes nothing.
-    fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>>;
+    fn order_procedure(&mut self, order: Order);
     /// Resumes a run that was reviewed and confirmed, like `execute`.
     fn resume_run(&mut self, record: RunRecord, confirmation: Confirmation) -> Begun;
     /// Closes an interrupted run for good; the error is a message for the operator.
@@ -220,23 +144,17 @@ pub trait Backend: Send {
 /// # Errors
 /// Standard input or output is not a terminal, or the terminal failed meanwhile.
 pub async fn run(session: Session) -> anyhow::Result<Leaving> {
-    let model = Model::new(session.inventory.clone());
-    Box::pin(run_within(session, model, Opening::default())).await
-}
-
-/// Like `run`, with a model that knows more of the configuration than its inventory.
-pub async fn run_within(
-    session: Session,
-    model: Model,
-    opening: Opening,
-) -> anyhow::Result<Leaving> {
     let signals = runtime::Signals::new()?;
     let entered = Guard::enter(&title(&session.setup))?;
     let terminal = Terminal::new(CrosstermBackend::new(Screen))?;
-    let mut app = App::new(session.setup, session.inventory, pane::panes());
-    app.model = model;
-    app.scenarios = opening.scenarios;
-    if let Some(thing) = opening.landing {
+    let mut app = App::new(
+        session.setup,
+        session.model.inventory.clone(),
+        pane::panes(),
+    );
+    app.model = session.model;
+    app.scenarios = session.opening.scenarios;
+    if let Some(thing) = session.opening.landing {
         app.land_on(thing);
     }
     let mut runtime = Runtime::new(terminal, app, session.theme, session.backend);

@@ -40,34 +40,25 @@ pub mod values;
 pub mod withheld;
 pub mod words;
 
-// These keep their paths, whichever folder they are in.
 pub use client_path::{
-    canary, certificate, haproxy_state as front, haproxy_stats as balancer, reachability as reach,
-    server_mapping as path, vip, vrrp,
+    canary, certificate, file_facts, haproxy_counters, haproxy_state, haproxy_stats, ports,
+    reachability, scenario, server_mapping, vip, vrrp,
 };
 pub use cluster::{
-    alarm, boot_faults as start, capability, data_directory as data, node, partition,
-    refused_logins as refusals, shutdown, upgrade_paths as series,
+    alarm, boot_faults, capability, data_directory, node, node_release, partition, refused_logins,
+    releases, removed_settings, run_facts, shutdown, upgrade_paths,
 };
-pub use hosts::{firewall, log, services as host, sudo};
-pub use messaging::{connections as client, message, policy, queue, resource};
-pub use metrics::{history, totals, trend};
-
-// These are hidden, for the other crates.
-pub use client_path::{file_facts, haproxy_counters, ports, scenario};
-pub use cluster::{node_release, releases, removed_settings, run_facts};
-pub use hosts::installation;
+pub use hosts::{firewall, installation, log, services, sudo};
 pub use messaging::{
-    activity, api_object, applications, catalog, census, declarations, definitions, exposure,
-    family, identity, limits, links, message_loss as fate, pairs, permissions, quorum_advice,
-    replicas, stranded, streams, vhost,
+    activity, api_object, applications, catalog, census, connections, declarations, definitions,
+    exposure, family, identity, limits, links, message, message_loss, pairs, permissions, policy,
+    queue, quorum_advice, replicas, resource, stranded, streams, vhost,
 };
-pub use metrics::{flow, stops, thresholds, usage};
+pub use metrics::{flow, history, stops, thresholds, totals, trend, usage};
 
-use balancer::BalancerReport;
 use broker::{BrokerReport, Listener, PolicyView};
-use client::Route;
-use host::{AddressReport, Restarts, ServiceReport};
+use connections::Route;
+use haproxy_stats::BalancerReport;
 use inventory::Inventory;
 use moment::Moment;
 use name::{HaproxyName, HostName, NodeName};
@@ -75,6 +66,7 @@ use node::{Disagreement, NodeState};
 use observation::{Observation, Payload, SourceId, SourceKey, SourceKind};
 pub use reading::ByHost;
 use reading::{NOT_ASKED, Reading};
+use services::{AddressReport, Restarts, ServiceReport};
 use shutdown::{NodeFiles, StopRecord};
 use source::Readings;
 use source::config_files::Replaced;
@@ -126,7 +118,7 @@ pub struct Model {
     /// The runs that have changed the cluster, of any operator.
     pub runs: std::sync::Arc<[run_facts::RunFact]>,
     /// How many logins each host's node refused in the last minutes.
-    pub refusals: BTreeMap<HostName, refusals::Refusals>,
+    pub refusals: BTreeMap<HostName, refused_logins::Refusals>,
     /// While an alarm lasts: each load balancer's count of aborted connections when it began.
     pub aborted_before_alarm: BTreeMap<HostName, u64>,
     /// The slowest recent answer of the sources for which all members work.
@@ -144,7 +136,7 @@ pub struct Model {
     /// What a member said for a plan that migrates queues, or why none did.
     pub declarations: Option<Result<declarations::Declarations, String>>,
     /// The migrations that a plan undoes or finishes, or why their journals cannot be used.
-    pub migrations: BTreeMap<name::RunId, Result<fate::migration::PastMigration, String>>,
+    pub migrations: BTreeMap<name::RunId, Result<message_loss::migration::PastMigration, String>>,
     /// The absolute path of the file that a plan creates, or why it cannot.
     pub new_file: Option<Result<String, String>>,
     /// Where the console may propose to save messages; `None` if they cannot be fetched from here.

@@ -183,9 +183,6 @@ pub(crate) static ALL_CHECKS: &[Check] = &[
     returning::CHECK,
 ];
 
-/// The checks of the first release; `explanations` covers the later ones too.
-pub static CHECKS: [Check; 19] = *ALL_CHECKS.first_chunk().expect("rows are only appended");
-
 /// The explanations of all possible findings, in check order.
 pub fn explanations() -> impl Iterator<Item = &'static Explanation> {
     ALL_CHECKS.iter().flat_map(|check| check.finds)

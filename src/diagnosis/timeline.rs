@@ -9,8 +9,8 @@ pub use policies::PolicyKind;
 
 use crate::findings::{Finding, Severity, is_out_of_sight};
 use crate::model::Model;
-use crate::model::balancer::ServerStatus;
 use crate::model::collections::IntoTree;
+use crate::model::haproxy_stats::ServerStatus;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::node::NodeState;

@@ -18,7 +18,6 @@ pub mod prepare;
 mod probes;
 mod recheck;
 pub mod recording;
-mod released;
 mod resuming;
 pub mod rights;
 pub mod run;
@@ -28,10 +27,9 @@ mod side_effects;
 use crate::action::Action;
 use crate::config::Cluster;
 use crate::executor::Links;
+use crate::executor::expected;
 use crate::executor::journal::{self, JournalError};
-use crate::executor::record::RunRecord;
 use crate::executor::state::{StateDir, StatePlace};
-use crate::executor::{expected, resume};
 use crate::model::Model;
 use crate::model::aim::Aim;
 use crate::model::moment::Moment;
@@ -44,9 +42,11 @@ use crate::runbook;
 use crate::runbook::draft::{Draft, Proposal};
 use crate::runbook::fence::Attestation;
 use crate::runbook::question::Needs;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::{departure, loss, named_losses, startability};
 use crate::runs::offer::{InputFile, PlanRequest};
+use crate::runs::record::RunRecord;
+use crate::runs::resume;
 use crate::sources::Fleet;
 use futures_util::future::join_all;
 use run::OwnRuns;
@@ -178,11 +178,11 @@ impl Engine {
         &self,
         action: &Action,
         attested: Attestation,
-    ) -> Result<Proposal, Refused> {
+    ) -> Result<Proposal, Refusal> {
         Ok(self.offer(action, attested).await?.proposal)
     }
 
-    async fn plan_patiently(&self, request: &PlanRequest) -> Result<Proposal, Refused> {
+    async fn plan_patiently(&self, request: &PlanRequest) -> Result<Proposal, Refusal> {
         let (draft, ..) = self.draft_patiently(request).await?;
         Ok(draft.finish())
     }
@@ -191,7 +191,7 @@ impl Engine {
     async fn draft_patiently(
         &self,
         request: &PlanRequest,
-    ) -> Result<(Draft, Model, Moment), Refused> {
+    ) -> Result<(Draft, Model, Moment), Refusal> {
         let PlanRequest {
             action,
             attested,
@@ -218,7 +218,7 @@ impl Engine {
         }
     }
 
-    fn may_pass(&self, refusal: &Refused) -> bool {
+    fn may_pass(&self, refusal: &Refusal) -> bool {
         self.is_patient && refusal.may_pass
     }
 
@@ -237,7 +237,7 @@ impl Engine {
         attested: Attestation,
         begun: Instant,
         input: InputFile,
-    ) -> Result<(Draft, Model, Moment), Refused> {
+    ) -> Result<(Draft, Model, Moment), Refusal> {
         let (mut draft, mut model) = Box::pin(self.draft(action, attested, begun, &input)).await?;
         let now = crate::clock::now();
         let sockets = self.try_sockets(&draft.plan).await;

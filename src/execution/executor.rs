@@ -14,8 +14,6 @@ pub mod remembered;
 pub mod run;
 pub mod state;
 
-pub use crate::runs::{event, record, report, resume};
-
 use crate::model::name::HostName;
 use crate::remote::Operate;
 use std::collections::BTreeMap;

@@ -17,8 +17,9 @@ pub use target::{ActsOn, NamedObject};
 
 use crate::invocation::haproxy::ServerState;
 use crate::model::alarm::AlarmLimit;
+use crate::model::boot_faults::StartFault;
 use crate::model::broker::NodeType;
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::limits::LimitOwner;
 use crate::model::message::Start;
 use crate::model::name::{
@@ -27,9 +28,8 @@ use crate::model::name::{
 use crate::model::policy::{PolicyName, PolicyRule};
 use crate::model::queue::{Condition, one_or_several};
 use crate::model::quorum_advice::QueueAdvice;
-use crate::model::series::Series;
-use crate::model::start::StartFault;
 use crate::model::text::Shown;
+use crate::model::upgrade_paths::Series;
 use crate::model::vip::takeover::Failing;
 
 use declaration::actions;

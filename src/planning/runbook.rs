@@ -36,8 +36,7 @@ pub(crate) mod next_step;
 pub mod plan;
 mod prelude;
 pub mod question;
-pub mod refused;
-mod released;
+pub mod refusal;
 pub mod reloads;
 pub mod remainder;
 pub mod repairs;
@@ -61,7 +60,6 @@ pub mod way_back;
 pub mod written;
 
 pub use facts::{also_asks, asks_by_members, counts_messages, reads_queues};
-pub use released::{answer, plan, plan_fenced};
 
 use crate::action::{Action, Harm, Runbook};
 use crate::model::Model;
@@ -73,7 +71,7 @@ use catalog::{
 };
 use draft::Draft;
 use fence::Attestation;
-use refused::Refused;
+use refusal::Refusal;
 use spec::RunbookSpec;
 use strum::IntoEnumIterator;
 use target::Asked;
@@ -103,7 +101,9 @@ pub fn route_spec() -> &'static RunbookSpec {
 }
 
 /// The message whose route a `publish` or the form of `route` asks for.
-pub fn message_of(action: &Action) -> Result<crate::model::fate::route_trace::Envelope, String> {
+pub fn message_of(
+    action: &Action,
+) -> Result<crate::model::message_loss::route_trace::Envelope, String> {
     envelope(action)
 }
 
@@ -113,7 +113,7 @@ pub fn draft(
     attested: Attestation,
     model: &Model,
     now: Moment,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let asked = Asked { action, model, now };
     refuse_blank(action)?;
     rights::check(asked)?;
@@ -131,7 +131,7 @@ pub fn draft(
 }
 
 /// Refuses an action with an empty argument, which only Rust callers and their journals can supply.
-pub fn refuse_blank(action: &Action) -> Result<(), Refused> {
+pub fn refuse_blank(action: &Action) -> Result<(), Refusal> {
     let fault = action.blank_argument();
     fault.map_or(Ok(()), |fault| {
         Err(checks::Checks::new(action).refused(fault.words))

@@ -3,17 +3,16 @@
 use super::plans::{asked, plan, refusal};
 use super::scene::Scene;
 use super::stage::Stage;
+use crate::plans::answered;
 use rmqtop::action::Runbook;
 use rmqtop::app::App;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::keymap::{KeyRules, rebound};
 use rmqtop::app::modal::Modal;
-use rmqtop::app::msg::Msg;
-use rmqtop::app::msg::Proposed;
 use rmqtop::model::aim::Aim;
 use rmqtop::model::name::NodeName;
 use rmqtop::runbook::advice::{Advice, Suggestion};
-use rmqtop::runbook::refused::Refused;
+use rmqtop::runbook::refusal::Refusal;
 use rmqtop::view::pane::panes;
 use rmqtop_planning::advice;
 use rstest::rstest;
@@ -145,14 +144,11 @@ fn second() -> NodeName {
 fn refused_with(advice: Advice) -> Stage {
     let mut stage = healthy();
     let ticket = asked(&stage.press("2 s")).ticket;
-    let refused = Refused {
+    let refused = Refusal {
         instead: Some(advice),
-        ..refusal().into()
+        ..refusal()
     };
-    stage.update(Msg::Proposed(Proposed {
-        ticket,
-        answer: Box::new(Err(refused)),
-    }));
+    stage.update(answered(ticket, Err(refused)));
     stage
 }
 
@@ -199,13 +195,13 @@ fn only_the_operator_fills_a_placeholder_or_attests(#[case] command: Suggestion)
 }
 
 #[test]
-fn the_text_of_a_released_refusal_is_shown_and_never_read() {
+fn the_text_of_advice_is_shown_and_never_read() {
     let mut stage = healthy();
     let ticket = asked(&stage.press("2 s")).ticket;
     let mut refusal = refusal();
-    refusal.instead = Some("move the VIP first: vip-move".to_owned());
-    let answer = Box::new(Err(refusal));
-    stage.update(Msg::Planned { ticket, answer });
+    refusal.instead = Some("move the VIP first: vip-move".into());
+    let answer = Err(refusal);
+    stage.update(answered(ticket, answer));
     assert!(matches!(stage.app.modals.last(), Some(Modal::Refused(..))));
     assert!(stage.text(120, 35).contains("move the VIP first: vip-move"));
     assert_eq!(planned(&stage.types("!")), None);
@@ -242,10 +238,7 @@ fn one_key_plans_the_remedy_on_the_first_screen() {
 fn the_prompt_shows_when_it_is_ready_and_takes_the_host_name() {
     let mut stage = healthy();
     let ticket = asked(&stage.press("2 shift-g b")).ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     assert!(!stage.text(80, 24).contains("Type the node"));
     stage.types("rabbit-node3");
     assert!(stage.press("enter").is_empty());

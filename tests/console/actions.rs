@@ -5,6 +5,7 @@ use super::cluster::node;
 use super::plans::{asked, plan, refusal};
 use super::scene::{Scene, view};
 use super::stage::Stage;
+use crate::plans::answered;
 use rmqtop::action::{Action, RestartManner, Runbook};
 use rmqtop::app::effect::Effect;
 use rmqtop::app::modal::Modal;
@@ -12,6 +13,7 @@ use rmqtop::app::msg::Msg;
 use rmqtop::model::broker::NodeType;
 use rmqtop::model::name::ClusterName;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::runbook::fence::Attestation;
 use rmqtop::runbook::plan::Verdict;
 use rstest::rstest;
 use std::time::Duration;
@@ -148,10 +150,7 @@ fn form_text_is_validated_while_typing_and_never_lost() {
     let ticket = asked(&effects).ticket;
     let name = ClusterName::parse("x west").unwrap();
     assert_eq!(surveyed(&effects), Action::RenameCluster { name });
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Err(refusal())),
-    });
+    stage.update(answered(ticket, Err(refusal())));
     stage.press("esc");
     let text = stage.text(80, 24);
     assert!(text.contains("x west"), "after a refusal too:\n{text}");
@@ -262,7 +261,7 @@ fn recover_lost_node_is_offered_when_most_hosts_are_lost() {
     stage.types("arecover-lost-node");
     let effects = stage.press("enter right enter");
     assert!(
-        matches!(effects[..], [Effect::PlanFenced { .. }]),
+        matches!(effects[..], [Effect::Plan { attested, .. }] if attested == Attestation::FENCED),
         "{effects:?}"
     );
 }
@@ -273,10 +272,7 @@ fn starting_a_run_closes_the_menu_and_the_form() {
     stage.types("achange_cluster");
     stage.press("enter");
     let ticket = asked(&stage.press("enter")).ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     stage.passes(Duration::from_secs(1));
     stage.types("rabbit@rabbit-node3");
     let effects = stage.press("enter");
@@ -421,8 +417,8 @@ fn a_warning_below_the_screen_is_counted_beside_the_prompt() {
     plan.blast_radius = vec!["an effect".to_owned(); 30];
     plan.preflight.truncate(1);
     plan.preflight[0].verdict = Verdict::CannotTell;
-    let answer = Box::new(Ok(plan));
-    stage.update(Msg::Planned { ticket, answer });
+    let answer = Ok(plan);
+    stage.update(answered(ticket, answer));
     let text = stage.text(80, 24);
     assert!(
         text.contains("not on screen: 17 effects, 1 warning"),

@@ -6,11 +6,11 @@ use super::queues;
 use super::stage::{Stage, shows};
 use rmqtop::action::Runbook;
 use rmqtop::app::msg::Msg;
-use rmqtop::executor::event::RunOutcome;
-use rmqtop::executor::record::{RunNews, RunRecord};
 use rmqtop::model::message::{Body, Looked, Message};
 use rmqtop::model::name::{QueueName, RunId, VhostName};
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::record::{RunNews, RunRecord};
 use rstest::rstest;
 
 fn message(number: u64) -> Message {

@@ -7,13 +7,13 @@ use super::stage::{Stage, shows};
 use super::{policies, queues};
 use rmqtop::app::availability::Availability;
 use rmqtop::model::broker::{MessageTotals, QueueFigures, QueueType};
-use rmqtop::model::host::UnitState;
 use rmqtop::model::inventory::Access;
 use rmqtop::model::list::Page;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
 use rmqtop::model::queue::depths::FEW;
+use rmqtop::model::services::UnitState;
 use rmqtop::model::text::Shown;
 use rmqtop::model::vrrp::Daemon;
 use std::time::Duration;

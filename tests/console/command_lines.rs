@@ -1,6 +1,7 @@
 //! An action and its command line stand for each other.
 
 use super::scene::Scene;
+use crate::planning;
 use clap::Parser;
 use proptest::prelude::*;
 use rmqtop::action::{Action, Runbook};
@@ -241,7 +242,7 @@ fn no_action_with_an_empty_argument_is_planned() {
         // These are attested beside the action. An example has either a user or a vhost.
         let is_apart = ["accept-loss", "fenced"].contains(&arg.key)
             || (runbook, arg.key) == ("connection-limit", "vhost");
-        let planned = rmqtop::runbook::plan(&action, &model, Moment::ORIGIN);
+        let planned = planning::plan(&action, &model, Moment::ORIGIN);
         if !is_apart && !planned.is_err_and(|refusal| refusal.reason.contains("is empty; give")) {
             accepted.push(format!("{runbook} {}", arg.key));
         }

@@ -5,11 +5,12 @@ use super::cluster::{host, node};
 use super::marks::planned;
 use super::scene::Scene;
 use super::stage::{Stage, cell, shows};
+use crate::plans::answered;
 use insta::assert_snapshot;
 use rmqtop::app::effect::Effect;
 use rmqtop::model::alarm::{Alarm, Resource};
 use rmqtop::model::broker::{Churn, MessageTotals, Turnover};
-use rmqtop::model::client::{ChannelRow, ConnectionRow, Ends, Route};
+use rmqtop::model::connections::{ChannelRow, ConnectionRow, Ends, Route};
 use rmqtop::model::list::Page;
 use rmqtop::model::name::VhostName;
 use rmqtop::model::observation::{Payload, SourceKind};
@@ -373,13 +374,13 @@ fn connection_can_be_closed_from_its_channels() {
 fn closed_connections_are_no_longer_marked() {
     let mut stage = channels();
     let effects = stage.press("space j space a enter enter");
-    let [Effect::Plan { action, ticket }] = effects.as_slice() else {
+    let [Effect::Plan { action, ticket, .. }] = effects.as_slice() else {
         panic!("{effects:?}");
     };
     let mut plan = super::plans::plan();
     plan.action = action.clone();
-    let (ticket, answer) = (*ticket, Box::new(Ok(plan)));
-    stage.update(rmqtop::app::msg::Msg::Planned { ticket, answer });
+    let (ticket, answer) = (*ticket, Ok(plan));
+    stage.update(answered(ticket, answer));
     stage.passes(Duration::from_secs(1)).types("y");
     assert_eq!(stage.app.list_state().marked.len(), 2);
     for event in super::plans::run_events(12).into_iter().skip(1) {
@@ -395,7 +396,7 @@ fn a_connection_that_only_waits_for_its_client_counts_as_closed() {
         rows[0].state = Some(Shown::new(state));
         let names = vec![rows[0].name.clone()];
         scene.sees(0, Payload::Connections(page(rows)));
-        let answer = Question::ConnectionsClosed { names }.ask(&scene.model, scene.now);
+        let answer = Question::ConnectionsClosed { names }.evaluate(&scene.model, scene.now);
         assert_eq!(answer.holds(), is_closed);
     }
 }

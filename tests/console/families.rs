@@ -5,7 +5,7 @@ use super::stage::{Stage, has_row, shows};
 use super::traffic::{payload, queues};
 use rmqtop::app::effect::Effect;
 use rmqtop::model::broker::{QueueFigures, QueueType};
-use rmqtop::model::client::{ChannelPage, ConnectionPage, ConnectionRow};
+use rmqtop::model::connections::{ChannelPage, ConnectionPage, ConnectionRow};
 use rmqtop::model::name::VhostName;
 use rmqtop::model::observation::{Payload, SourceKind};
 use serde_json::json;

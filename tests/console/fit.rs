@@ -8,7 +8,7 @@ use super::screens::{
 };
 use super::stage::Stage;
 use super::{connections, journal, policies, queues};
-use rmqtop::app::msg::Msg;
+use crate::plans::answered;
 use rmqtop::view::pane::panes;
 use std::collections::BTreeSet;
 use std::iter;
@@ -88,15 +88,9 @@ fn modals() -> Vec<(String, Stage)> {
     let ticket = asked(&stage.press("2 shift-g a enter")).ticket;
     views.push(("surveying".to_owned(), stage.clone()));
     let mut refused = stage.clone();
-    refused.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Err(refusal())),
-    });
+    refused.update(answered(ticket, Err(refusal())));
     views.push(("refused".to_owned(), refused));
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     views.push(("not yet armed".to_owned(), stage.clone()));
     stage.passes(Duration::from_secs(1));
     views.push(("confirm".to_owned(), stage.clone()));

@@ -4,18 +4,19 @@ use super::cluster::{host, node};
 use super::plans::{asked, plan, refusal, run_events};
 use super::scene::{Scene, Vip, addresses};
 use super::stage::Stage;
+use crate::plans::answered;
 use crokey::key;
 use rmqtop::action::Action;
 use rmqtop::app::effect::{Effect, Leaving};
 use rmqtop::app::modal::Modal;
 use rmqtop::app::msg::{KeyPress, Msg, Stroke, Ticket};
-use rmqtop::executor::event::RunOutcome;
-use rmqtop::executor::record::RunNews;
 use rmqtop::guard::{Confirmation, Execute};
 use rmqtop::model::name::RunId;
 use rmqtop::model::observation::Payload;
 use rmqtop::model::source::Pace;
 use rmqtop::model::subject::Subject;
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::record::RunNews;
 use std::time::Duration;
 
 fn healthy() -> Scene {
@@ -27,10 +28,7 @@ fn confirming() -> Stage {
     let mut stage = Stage::on(&healthy());
     let effects = stage.press("2 shift-g a enter");
     let ticket = asked(&effects).ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     stage.passes(Duration::from_secs(1));
     stage
 }
@@ -46,15 +44,12 @@ fn executed(effects: &[Effect]) -> usize {
 fn an_action_is_surveyed_shown_confirmed_and_only_then_run() {
     let mut stage = Stage::on(&healthy());
     let effects = stage.press("2 shift-g a enter");
-    let [Effect::Plan { ticket, action }] = effects.as_slice() else {
+    let [Effect::Plan { ticket, action, .. }] = effects.as_slice() else {
         panic!("{effects:?}");
     };
     assert_eq!(*action, Action::RestartApp { node: node(2) });
     let ticket = *ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     stage.passes(Duration::from_secs(1));
     assert_eq!(
         executed(&stage.press("enter")),
@@ -126,10 +121,7 @@ fn only_typing_the_name_confirms() {
 
     let mut stage = Stage::on(&healthy());
     let ticket = asked(&stage.press("2 shift-g a enter")).ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     stage.passes(Duration::from_millis(499));
     stage.types("rabbit@rabbit-node3");
     stage.passes(Duration::from_secs(1));
@@ -141,16 +133,10 @@ fn late_plan_for_a_cancelled_request_is_dropped() {
     let mut stage = Stage::on(&healthy());
     let ticket = asked(&stage.press("2 shift-g a enter")).ticket;
     stage.press("esc");
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     assert!(stage.app.modals.is_empty());
     stage.press("a enter");
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     assert!(
         matches!(stage.app.modals.last(), Some(Modal::Surveying(asked)) if asked.ticket != ticket),
         "the answer to the first question is not one to the second"
@@ -162,10 +148,7 @@ fn late_plan_for_a_cancelled_request_is_dropped() {
 fn a_refusal_says_why_and_runs_nothing() {
     let mut stage = Stage::on(&healthy());
     let ticket = asked(&stage.press("2 shift-g a enter")).ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Err(refusal())),
-    });
+    stage.update(answered(ticket, Err(refusal())));
     let text = stage.text(120, 40);
     assert!(text.contains("would lose the quorum of 3 queues"), "{text}");
     assert!(text.contains("cannot tell"), "{text}");
@@ -376,10 +359,7 @@ fn a_run_replaces_the_details_of_its_finding() {
     let mut stage = Stage::on(&cluster);
     let effects = stage.press("tab enter a enter");
     let ticket = asked(&effects).ticket;
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     stage.passes(Duration::from_secs(1));
     stage.types("rabbit@rabbit-node3");
     assert_eq!(executed(&stage.press("enter")), 1);

@@ -3,8 +3,8 @@
 use super::screens::healthy;
 use super::stage::{Stage, cell, shows};
 use rmqtop::app::effect::Effect;
-use rmqtop::model::host::{CanaryReport, Met, NameReport, PortKind, PortTried};
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::model::services::{CanaryReport, Met, NameReport, PortKind, PortTried};
 use rmqtop::model::source::cookie::{CookieDigest, CookieReport};
 use rmqtop::model::source::machine::{MachineReport, Space};
 use rmqtop::model::text::Shown;

@@ -5,15 +5,16 @@ use super::cluster::node;
 use super::plans::{asked_review, kept, plan, run_events};
 use super::scene::Scene;
 use super::stage::Stage;
+use crate::plans::reviewed;
 use insta::assert_snapshot;
 use rmqtop::action::{Action, RestartManner};
 use rmqtop::app::effect::Effect;
 use rmqtop::app::modal::Modal;
 use rmqtop::app::msg::Msg;
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
-use rmqtop::executor::record::{Review, RunNews, RunRecord, Writer};
 use rmqtop::model::observation::SourceKind;
 use rmqtop::model::subject::Subject;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
+use rmqtop::runs::record::{Review, RunNews, RunRecord, Writer};
 use std::time::Duration;
 
 fn healthy() -> Scene {
@@ -182,10 +183,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
         record: record.clone(),
         left: vec!["1. stop the RabbitMQ application: its command was sent".to_owned()],
     };
-    stage.update(Msg::Reviewed {
-        ticket,
-        answer: Box::new(Ok(review)),
-    });
+    stage.update(reviewed(ticket, review));
     stage.passes(Duration::from_secs(1));
     let text = stage.text(120, 40);
     assert!(text.contains("Remaining steps of run"), "{text}");

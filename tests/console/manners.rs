@@ -6,6 +6,7 @@ use super::queues;
 use super::scene::{Scene, Vip, addresses, keepalived};
 use super::screens::{app_stopped, healthy};
 use super::stage::{Stage, rows, shows};
+use crate::plans::answered;
 use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -391,11 +392,7 @@ fn plan_can_be_closed_reopened_and_undone() {
     for keys in ["2 shift-g a enter", "esc 3 ctrl-p"] {
         let effects = stage.press(keys);
         assert!(matches!(&effects[..], [Effect::Plan { action, .. }] if *action == plan.action));
-        let answer = Box::new(Ok(plan.clone()));
-        stage.update(Msg::Planned {
-            ticket: asked(&effects).ticket,
-            answer,
-        });
+        stage.update(answered(asked(&effects).ticket, Ok(plan.clone())));
     }
     stage
         .passes(Duration::from_secs(1))

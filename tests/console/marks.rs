@@ -5,14 +5,16 @@ use super::plans::{asked, plan, run_events};
 use super::screens::healthy;
 use super::stage::{Stage, shows};
 use super::{policies, queues};
+use crate::plans::answered;
 use rmqtop::action::{Action, ReplayInto, Selection};
 use rmqtop::app::availability::Availability;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
-use rmqtop::executor::record::RunNews;
 use rmqtop::model::message::{Death, Looked, Message};
 use rmqtop::model::name::{QueueName, VhostName};
+use rmqtop::runbook::loss::Consent;
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::record::RunNews;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -126,7 +128,7 @@ fn a_loss_is_accepted_in_the_form() {
     shows(&stage.text(120, 40), &[&["message loss", "refuse if any"]]);
     let effects = stage.press("backtab backtab right enter");
     assert!(
-        matches!(effects.as_slice(), [Effect::PlanAcceptingLoss { .. }]),
+        matches!(effects.as_slice(), [Effect::Plan { attested, .. }] if *attested == Consent::Given.into()),
         "{effects:?}\n{}",
         stage.text(120, 40)
     );
@@ -159,8 +161,8 @@ fn messages_are_cleared_once_a_run_changes_their_queue(#[case] queue: &str, #[ca
         which: Selection::first(3),
     };
     let plan = Plan { action, ..plan() };
-    let (ticket, answer) = (asked(&effects).ticket, Box::new(Ok(plan.clone())));
-    stage.update(Msg::Planned { ticket, answer });
+    let (ticket, answer) = (asked(&effects).ticket, Ok(plan.clone()));
+    stage.update(answered(ticket, answer));
     stage.passes(Duration::from_secs(1)).types(queue);
     stage.press("enter");
     for event in run_events(12).into_iter().skip(1) {
@@ -181,8 +183,8 @@ fn a_purged_queue_is_no_longer_marked() {
         queues: vec![QueueName::new("mail")],
     };
     let plan = Plan { action, ..plan() };
-    let (ticket, answer) = (asked(&effects).ticket, Box::new(Ok(plan)));
-    stage.update(Msg::Planned { ticket, answer });
+    let (ticket, answer) = (asked(&effects).ticket, Ok(plan));
+    stage.update(answered(ticket, answer));
     stage.passes(Duration::from_secs(1)).types("mail");
     stage.press("enter");
     stage.types("prod");

@@ -4,12 +4,12 @@ use super::marks::planned;
 use super::plans::{asked, run_events};
 use super::queues;
 use super::stage::Stage;
+use crate::plans::answered;
 use insta::assert_snapshot;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::modal::confirm::ARMS_AFTER;
-use rmqtop::app::msg::Msg;
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
 use serde_json::Value;
 
 /// Answers the request among `effects` with the plan of a released journal.
@@ -21,8 +21,8 @@ fn answer(stage: &mut Stage, effects: &[Effect], runbook: &str) {
     let journal = std::fs::read_to_string(format!("{folder}/{runbook}.jsonl")).unwrap();
     let first: Value = serde_json::from_str(journal.lines().next().unwrap()).unwrap();
     let plan: Plan = serde_json::from_value(first["event"]["what"]["plan"].clone()).unwrap();
-    let (ticket, answer) = (asked(effects).ticket, Box::new(Ok(plan)));
-    stage.update(Msg::Planned { ticket, answer });
+    let (ticket, answer) = (asked(effects).ticket, Ok(plan));
+    stage.update(answered(ticket, answer));
     stage.passes(ARMS_AFTER);
 }
 

@@ -4,6 +4,8 @@ use super::cluster::Cluster;
 use super::cluster::policies::rule;
 use super::scene::Scene;
 use super::stage::{Stage, shows};
+use crate::planning;
+use crate::plans::answered;
 use insta::assert_snapshot;
 use rmqtop::action::Action;
 use rmqtop::app::effect::Effect;
@@ -12,7 +14,6 @@ use rmqtop::model::broker::{QueueType, Version};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::Payload;
 use rmqtop::model::policy::{ApplyTo, PolicyRule, keys};
-use rmqtop::runbook;
 use rstest::rstest;
 
 const MIRRORED: &str = r#"{"ha-mode":"all"}"#;
@@ -66,20 +67,17 @@ fn planned(effects: &[Effect]) -> PolicyRule {
 
 /// Answers the request for a plan, and returns the plan's first sentence.
 fn answer(stage: &mut Stage, effects: &[Effect], policies: &[PolicyRule]) -> String {
-    let [Effect::Plan { ticket, action }] = effects else {
+    let [Effect::Plan { ticket, action, .. }] = effects else {
         panic!("nothing was planned: {effects:?}");
     };
-    let plan = runbook::plan(
+    let plan = planning::plan(
         action,
         &cluster(policies).surveyed(Moment::ORIGIN),
         Moment::ORIGIN,
     )
     .unwrap();
     let first = plan.blast_radius[0].clone();
-    stage.update(Msg::Planned {
-        ticket: *ticket,
-        answer: Box::new(Ok(plan)),
-    });
+    stage.update(answered(*ticket, Ok(plan)));
     first
 }
 

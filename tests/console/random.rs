@@ -3,13 +3,15 @@
 use super::plans::{kept, plan, refusal, run_events};
 use super::scene::Scene;
 use super::stage::Stage;
+use crate::plans::answered;
+use crate::plans::reviewed;
 use proptest::prelude::*;
 use rmqtop::action::Runbook;
 use rmqtop::app::command::CommandSpec;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::{Msg, Ticket};
-use rmqtop::executor::event::RunOutcome;
-use rmqtop::executor::record::{Review, RunNews, RunRecord, Writer};
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::record::{Review, RunNews, RunRecord, Writer};
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
@@ -130,14 +132,8 @@ fn play(stage: &mut Stage, happenings: &[Happening]) -> Vec<Effect> {
             Happening::Paste => {
                 stage.update(Msg::Paste("rabbit@rabbit-node3\u{1b}[2J\n".to_owned()))
             }
-            Happening::Plan(ticket) => stage.update(Msg::Planned {
-                ticket: Ticket(*ticket),
-                answer: Box::new(Ok(plan())),
-            }),
-            Happening::Refuse(ticket) => stage.update(Msg::Planned {
-                ticket: Ticket(*ticket),
-                answer: Box::new(Err(refusal())),
-            }),
+            Happening::Plan(ticket) => stage.update(answered(Ticket(*ticket), Ok(plan()))),
+            Happening::Refuse(ticket) => stage.update(answered(Ticket(*ticket), Err(refusal()))),
             Happening::Run(count) => match run_events(*count).pop() {
                 Some(event) => stage.ran(event),
                 None => Vec::new(),
@@ -149,13 +145,13 @@ fn play(stage: &mut Stage, happenings: &[Happening]) -> Vec<Effect> {
                 },
             })),
             Happening::Kept(count, writer) => stage.reads(vec![kept(&run_events(*count), *writer)]),
-            Happening::Review(ticket) => stage.update(Msg::Reviewed {
-                ticket: Ticket(*ticket),
-                answer: Box::new(Ok(Review {
+            Happening::Review(ticket) => stage.update(reviewed(
+                Ticket(*ticket),
+                Review {
                     record: RunRecord::fold(&run_events(6)).unwrap(),
                     left: vec!["1. stop the RabbitMQ application".to_owned()],
-                })),
-            }),
+                },
+            )),
             Happening::Pass(ms) => {
                 stage.passes(Duration::from_millis(*ms));
                 stage.update(Msg::Ticked)

@@ -26,7 +26,7 @@ fn exchange(name: &str, rate: Option<f64>) -> ResourceRow {
 
 #[test]
 fn every_resource_opens_by_name_and_is_polled_only_while_open() {
-    for spec in &RESOURCES {
+    for spec in RESOURCES {
         let mut stage = Stage::on(&Scene::healthy("4.3.6"));
         let effects = open(&mut stage, spec.name);
         let asked = Effect::LookInto(Some(Subject::Resources(spec.kind)));

@@ -6,9 +6,9 @@ use super::scene::Scene;
 use super::stage::{Stage, cell, shows};
 use rmqtop::action::Action;
 use rmqtop::app::effect::Effect;
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
-use rmqtop::executor::record::Writer;
 use rmqtop::model::subject::Subject;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
+use rmqtop::runs::record::Writer;
 use rmqtop::view::theme::Role;
 use rstest::rstest;
 

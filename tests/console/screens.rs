@@ -4,6 +4,7 @@ use super::cluster::Cluster;
 use super::plans::{asked, plan, refusal, run_events};
 use super::scene::{Scene, Vip, addresses, keepalived, view};
 use super::stage::{Stage, cell, shows};
+use crate::plans::answered;
 use insta::assert_snapshot;
 use ratatui::style::Modifier;
 use rmqtop::app::msg::Msg;
@@ -179,10 +180,7 @@ fn every_modal_renders_from_the_menu_to_the_end_of_a_run() {
         &[&["╭─ restart-app rabbit@rabbit-node3"], &["0.0s"], &["esc"]],
     );
     let mut other = stage.clone();
-    other.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Err(refusal())),
-    });
+    other.update(answered(ticket, Err(refusal())));
     let refused: &[&[&str]] = &[
         &["╭─ Refused", "restart-app rabbit@rabbit-node3"],
         &["rmqtop run start-app rabbit@rabbit-node2"],
@@ -194,10 +192,7 @@ fn every_modal_renders_from_the_menu_to_the_end_of_a_run() {
     assert!(!other.text(80, 24).contains("passed"));
     other.press("enter");
     shows(&other.text(80, 24), &[&["● P1", "passed"]]);
-    stage.update(Msg::Planned {
-        ticket,
-        answer: Box::new(Ok(plan())),
-    });
+    stage.update(answered(ticket, Ok(plan())));
     let unarmed = stage.text(80, 24);
     assert!(unarmed.contains("the prompt follows") && !unarmed.contains("Type the"));
     stage.passes(Duration::from_secs(1));

@@ -2,8 +2,9 @@
 //! else is scripted.
 
 use super::cluster::host;
-use super::plans::{plan, refusal, run_events};
+use super::plans::{plan, run_events};
 use super::scene::{Scene, Vip, addresses};
+use crate::plans::offer;
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, stream};
@@ -15,22 +16,31 @@ use rmqtop::app::effect::Leaving;
 use rmqtop::app::fleet::ClusterLine;
 use rmqtop::app::views::Views;
 use rmqtop::app::{App, Setup};
-use rmqtop::executor::record::{Review, RunNews, RunRecord};
 use rmqtop::guard::{Confirmation, Mode};
+use rmqtop::model::Model;
+use rmqtop::model::incidents::Chronicle;
+use rmqtop::model::incidents::traffic::{ChartSeries, SampleQuery};
+use rmqtop::model::message::export::CopyFolder;
+use rmqtop::model::name::HostName;
 use rmqtop::model::name::RunId;
+use rmqtop::model::observation::SourceFailure;
 use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
 use rmqtop::model::subject::Subject;
 use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::offer::PlanOffer;
+use rmqtop::runs::procedure::dialogue::{News, Order};
+use rmqtop::runs::record::Kept;
+use rmqtop::runs::record::{RunNews, RunRecord};
 use rmqtop::tui::runtime::{Runtime, Signals};
-use rmqtop::tui::{Backend, Begun};
+use rmqtop::tui::{Backend, Begun, Offered};
 use rmqtop::view::glyphs::Charset;
 use rmqtop::view::pane::panes;
 use rmqtop::view::theme::Theme;
 use rmqtop::view::theme::color::Depth;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 /// The calls made to the backend, in order.
 type Log = Arc<Mutex<Vec<String>>>;
@@ -42,8 +52,6 @@ struct Scripted {
     ran: mpsc::Sender<()>,
     /// The channel that carries run updates to the console.
     news: Option<mpsc::Sender<RunNews>>,
-    /// The answers to the next requests for a plan, the last first. Afterwards it is always the same plan.
-    plans: Vec<Result<Plan, Refusal>>,
 }
 
 impl Scripted {
@@ -72,10 +80,42 @@ impl Backend for Scripted {
     fn look_into(&mut self, thing: Option<&Subject>) {
         self.note(format!("look into {thing:?}"));
     }
-    fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
+    fn poll_members(&mut self) {}
+    fn offer(&mut self, action: Action, _attested: Attestation) -> Offered {
         self.note(format!("survey {action}"));
-        std::future::ready(self.plans.pop().unwrap_or_else(|| Ok(plan()))).boxed()
+        std::future::ready(Ok(offer(plan()))).boxed()
     }
+    fn recheck(&mut self, confirmed: Arc<PlanOffer>) -> Offered {
+        self.offer(
+            confirmed.proposal.plan.action.clone(),
+            Attestation::default(),
+        )
+    }
+    fn history(&mut self) -> BoxFuture<'static, Chronicle> {
+        std::future::pending().boxed()
+    }
+    fn samples(
+        &mut self,
+        _query: SampleQuery,
+    ) -> BoxFuture<'static, Result<ChartSeries, SourceFailure>> {
+        std::future::pending().boxed()
+    }
+    fn pending(&self) -> Vec<SourceKind> {
+        Vec::new()
+    }
+    fn copy_folder(&mut self, _model: &Model) -> BoxFuture<'static, Option<CopyFolder>> {
+        std::future::ready(None).boxed()
+    }
+    fn follow_hosts(
+        &mut self,
+        _hosts: watch::Receiver<Vec<HostName>>,
+    ) -> mpsc::Receiver<Vec<Kept>> {
+        mpsc::channel(1).1
+    }
+    fn follow_procedures(&mut self) -> mpsc::UnboundedReceiver<News> {
+        mpsc::unbounded_channel().1
+    }
+    fn order_procedure(&mut self, _order: Order) {}
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun {
         self.note(format!("execute {} {:?}", plan.action, confirmation.typed));
         let ran = self.ran.clone();
@@ -94,7 +134,7 @@ impl Backend for Scripted {
         self.news = Some(tell);
         news
     }
-    fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>> {
+    fn offer_rest(&mut self, run: RunId) -> Offered {
         self.note(format!("review {run}"));
         std::future::pending().boxed()
     }
@@ -148,7 +188,6 @@ fn bench() -> Bench {
         log: Arc::clone(&log),
         ran: tell,
         news: None,
-        plans: Vec::new(),
     });
     Bench {
         runtime: Runtime::new(terminal, app, theme, backend),
@@ -231,32 +270,6 @@ async fn an_operator_restarts_a_node_and_leaves() {
             "poll"
         ]
     );
-}
-
-/// What a backend with only the released methods says about a confirmed plan, if its next answer is `second`.
-async fn rechecked(second: Result<Plan, Refusal>) -> Result<Vec<String>, String> {
-    let mut backend = Scripted {
-        log: Log::default(),
-        ran: mpsc::channel(1).0,
-        news: None,
-        plans: vec![second, Ok(plan())],
-    };
-    let confirmed = backend.offer(plan().action, Attestation::default()).await;
-    let fresh = backend.recheck(Arc::new(confirmed.unwrap())).await;
-    fresh
-        .map(|offer| offer.news())
-        .map_err(|refused| refused.reason)
-}
-
-#[tokio::test]
-async fn a_callers_backend_plans_again_after_the_confirmation() {
-    assert_eq!(rechecked(Ok(plan())).await, Ok(Vec::new()));
-    assert_eq!(rechecked(Err(refusal())).await, Err(refusal().reason));
-    let mut shorter = plan();
-    let first = shorter.steps.iter().position(|step| step.change.is_some());
-    let dropped = shorter.steps.remove(first.unwrap());
-    let news = rechecked(Ok(shorter)).await.unwrap();
-    assert_eq!(news, [format!("no longer planned: {}", dropped.title)]);
 }
 
 #[tokio::test]

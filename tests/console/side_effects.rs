@@ -3,9 +3,10 @@
 use super::plans::{asked, refusal};
 use super::screens::healthy;
 use super::stage::Stage;
+use crate::plans::answered;
 use rmqtop::app::effect::Effect;
-use rmqtop::app::msg::Msg;
 use rmqtop::runbook::checks::ALL;
+use rmqtop::runbook::loss::Consent;
 use rmqtop::runbook::plan::Verdict;
 use rstest::rstest;
 
@@ -19,13 +20,13 @@ fn only_a_loss_can_be_accepted(#[case] failed: &str, #[case] is_offered: bool) {
     let check = ALL.iter().find(|it| it.id == failed).unwrap();
     let mut refusal = refusal();
     refusal.preflight = vec![check.came_to(Verdict::Failed, Vec::new())];
-    let answer = Box::new(Err(refusal));
-    stage.update(Msg::Planned { ticket, answer });
+    let answer = Err(refusal);
+    stage.update(answered(ticket, answer));
     assert_eq!(
         stage.text(80, 24).contains("A accepts the loss"),
         is_offered
     );
     let effects = stage.press("shift-a");
-    let accepts = matches!(effects.as_slice(), [Effect::PlanAcceptingLoss { .. }]);
+    let accepts = matches!(effects.as_slice(), [Effect::Plan { attested, .. }] if *attested == Consent::Given.into());
     assert_eq!(accepts, is_offered);
 }

@@ -9,12 +9,12 @@ use super::screens::{app_stopped, healthy, held_twice, nobody_holds};
 use super::stage::{Stage, shows};
 use rmqtop::app::changes::{Changes, Event};
 use rmqtop::app::msg::Msg;
-use rmqtop::executor::event::RunOutcome;
-use rmqtop::executor::record::Writer;
-use rmqtop::model::host::UnitState;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::model::services::UnitState;
 use rmqtop::model::subject::Subject;
 use rmqtop::model::vrrp::{Check, Daemon};
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::record::Writer;
 use std::time::Duration;
 
 /// The timeline after the cluster passes through these states.

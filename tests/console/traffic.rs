@@ -9,7 +9,7 @@ use super::stage::{Stage, has_row, shows};
 use rmqtop::app::effect::Effect;
 use rmqtop::app::{App, Setup};
 use rmqtop::model::broker::{QueueFigures, QueuePage, QueueType};
-use rmqtop::model::client::{ConnectionPage, ConnectionRow};
+use rmqtop::model::connections::{ConnectionPage, ConnectionRow};
 use rmqtop::model::observation::Payload;
 use rmqtop::view::pane::panes;
 use rstest::rstest;

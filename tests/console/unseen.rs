@@ -62,7 +62,7 @@ fn a_list_that_cannot_be_read_says_why() {
         silent.fails(0, kind, FailureKind::Timeout);
         says_why(&silent, name);
     }
-    for spec in &RESOURCES {
+    for spec in RESOURCES {
         let mut silent = Scene::unseen();
         let failure = SourceFailure::new(FailureKind::Timeout, "no answer");
         let all = Subject::Resources(spec.kind);

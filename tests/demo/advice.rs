@@ -2,6 +2,7 @@
 //! `ADVICE_PAIRS` is the number of seeded pairs for each release, or `all`; `ADVICE_SEED` picks others.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::execute;
 use clap::Parser;
 use futures_util::{StreamExt, stream};
@@ -9,8 +10,8 @@ use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
 use rmqtop::cli::{Cli, Command};
 use rmqtop::clock;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::findings::{self, Finding, Severity};
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Air, Event, MEMORY_LIMIT, Release, Script, StartTrouble, Unit, World};
 use rstest::rstest;

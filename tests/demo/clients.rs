@@ -3,7 +3,7 @@
 use crate::begin;
 use rmqtop::clock;
 use rmqtop::model::Model;
-use rmqtop::model::client::Route;
+use rmqtop::model::connections::Route;
 use rmqtop::model::name::{QueueName, VhostName};
 use rmqtop::model::observation::{FailureKind, Observation, SourceFailure, SourceKind};
 use rmqtop::model::queue::report::Binding;

@@ -1,6 +1,7 @@
 //! The runbooks for virtual hosts, links, limits and saved definitions, and the charts' first samples.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{again, done};
 use rmqtop::action::Action;
 use rmqtop::model::history::History;

@@ -2,19 +2,20 @@
 //! it, and resuming it after its process was killed.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{confirmation, node};
 use rmqtop::action::Action;
 use rmqtop::engine::Engine;
 use rmqtop::engine::prepare::StartError;
 use rmqtop::engine::run::RunHandle;
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use rmqtop::executor::journal;
 use rmqtop::executor::lock::{ClusterLock, Holder};
-use rmqtop::executor::record::{RunNews, Writer};
 use rmqtop::executor::state::{StateDir, StatePlace};
 use rmqtop::guard::{Confirmation, Denied, Execute, Mode, ReadOnly};
 use rmqtop::model::name::{HostName, RunId};
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
+use rmqtop::runs::record::{RunNews, Writer};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::Release;
 use tokio::runtime::Builder;

@@ -1,6 +1,7 @@
 //! Messages and definitions go into real files and come back.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::done;
 use rmqtop::action::{Action, Selection};
 use rmqtop::cli::demo::Demo;

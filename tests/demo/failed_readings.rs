@@ -17,7 +17,7 @@ use rmqtop::guard;
 use rmqtop::runbook::fence::Attestation;
 use rmqtop::runbook::loss::Consent;
 use rmqtop::runbook::plan::Verdict;
-use rmqtop::runbook::refused::Refused;
+use rmqtop::runbook::refusal::Refusal;
 use rmqtop::runbook::side_effects::is_refused_for_loss;
 use rmqtop::runbook::summary::Topic;
 use rmqtop::runs::offer::PlanOffer;
@@ -39,7 +39,7 @@ enum Demand {
 }
 
 impl Demand {
-    fn new(offer: &Result<PlanOffer, Refused>) -> Self {
+    fn new(offer: &Result<PlanOffer, Refusal>) -> Self {
         let Ok(offer) = offer else {
             return Self::Refusal;
         };
@@ -116,7 +116,7 @@ async fn without_waiting<T>(demo: &Demo, work: impl Future<Output = T>) -> T {
     }
 }
 
-async fn offer(demo: &Demo, subject: &Subject, fault: Option<Fault>) -> Result<PlanOffer, Refused> {
+async fn offer(demo: &Demo, subject: &Subject, fault: Option<Fault>) -> Result<PlanOffer, Refusal> {
     demo.simulation.stage.faults().set(fault);
     let engine = new_engine(demo);
     let offering = async {
@@ -129,7 +129,7 @@ async fn offer(demo: &Demo, subject: &Subject, fault: Option<Fault>) -> Result<P
 }
 
 /// Why the row shows no harm, or other harm than it says.
-fn mismatch(row: &Row, usual: &Result<PlanOffer, Refused>) -> Option<String> {
+fn mismatch(row: &Row, usual: &Result<PlanOffer, Refusal>) -> Option<String> {
     match usual {
         Err(refusal) => {
             let mut checks = refusal.preflight.iter();

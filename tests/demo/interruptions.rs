@@ -1,5 +1,6 @@
 //! Runs that are stopped half-way, what a colleague then sees, and the ways back.
 
+use crate::planning::Planning;
 use crate::routes::typed;
 use crate::runs::{confirmation, done, run, until, well_once_mirrors_catch_up};
 use crate::{begin, roots};
@@ -8,11 +9,11 @@ use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
 use rmqtop::engine::Engine;
 use rmqtop::engine::run::RunHandle;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::executor::state::{StateDir, StatePlace};
 use rmqtop::guard::Mode;
 use rmqtop::model::Model;
 use rmqtop::model::name::RunId;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::Release;
 use rmqtop::{clock, findings};

@@ -12,6 +12,9 @@ mod interruptions;
 mod logs;
 mod messages;
 mod plan_transcripts;
+#[cfg(test)]
+#[path = "../support/planning.rs"]
+mod planning;
 mod ports;
 mod recording;
 mod recovery;
@@ -31,13 +34,15 @@ mod transcript;
 mod upgrade;
 mod via_ssh;
 
+use crate::planning::Planning;
 use rmqtop::action::Action;
 use rmqtop::cli::demo::{Demo, DemoArgs};
 use rmqtop::clock;
 use rmqtop::findings::{self, Finding, Severity};
 use rmqtop::model::Model;
 use rmqtop::runbook::loss::Consent;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::Release;
 

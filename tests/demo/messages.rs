@@ -1,6 +1,7 @@
 //! What a move, a replay and a migration do by default, and which of their plans name a risk to messages.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::routes::typed;
 use crate::runs::done;
 use rmqtop::invocation::messages::{Destination, MessageMove};

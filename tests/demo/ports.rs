@@ -1,6 +1,7 @@
 //! Runs greet the ports that clients use, before and after they change members or the clients' path.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::routes::typed;
 use crate::runs::{confirmation, node};
 use futures_util::FutureExt;
@@ -8,13 +9,13 @@ use futures_util::future::BoxFuture;
 use rmqtop::cli::demo::Demo;
 use rmqtop::engine::Engine;
 use rmqtop::engine::run::RunHandle;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::guard::Mode;
 use rmqtop::model::ports::{
     ClientPort, ClientProtocol, GreetingFault, Offer, PortOwner, PortReply, Vantage,
 };
 use rmqtop::remote::knock::{Answered, Knock, OverNetwork};
 use rmqtop::runbook::plan::{Plan, Step, Verdict};
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::Release;
 use rstest::rstest;

@@ -1,13 +1,14 @@
 //! Whole-cluster outages: one run ends each, and no quorum queue loses its messages.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{done, execute};
 use rmqtop::action::Action;
 use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::findings::{self, Finding};
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Kind, Release};
 use rstest::rstest;
@@ -104,7 +105,7 @@ async fn a_running_survivor_on_mnesia_keeps_its_queues(
         .plan(&Action::RecoverLostNode)
         .await
         .unwrap_err();
-    assert!(refusal.instead.unwrap().contains("--fenced"));
+    assert!(refusal.advice().unwrap().contains("--fenced"));
     let plan = recover_fenced(&demo).await;
     if release == Release::R310 {
         assert!(plan.blast_radius.concat().contains("cannot force them"));

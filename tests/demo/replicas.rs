@@ -1,5 +1,6 @@
 //! `replica-repair`, and the findings and refusals that lead to it.
 
+use crate::planning::Planning;
 use crate::runs::{again, all_well, done, node, until, well_once_mirrors_catch_up};
 use crate::{begin, begin_with};
 use rmqtop::action::Action;
@@ -7,7 +8,8 @@ use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
 use rmqtop::model::name::{HostName, QueueName};
 use rmqtop::model::observation::{Observation, SourceId, SourceKind};
-use rmqtop::runbook::plan::{Refusal, Verdict};
+use rmqtop::runbook::plan::Verdict;
+use rmqtop::runbook::refusal::Refusal;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Kind, Release, Seats, StartTrouble};
 use rmqtop::{clock, findings};
@@ -60,7 +62,7 @@ async fn refused(demo: &Demo, action: &Action) -> (String, String) {
     let Refusal {
         reason, instead, ..
     } = demo.engine().plan(action).await.unwrap_err();
-    (reason, instead.unwrap())
+    (reason, instead.unwrap().words().to_owned())
 }
 
 #[rstest]

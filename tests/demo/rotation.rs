@@ -1,11 +1,12 @@
 //! Servers that stay out of rotation when HAProxy reloads, on the embedded cluster.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{again, all_well, done, node, until};
 use rmqtop::action::{Action, ServerManner, ServiceOrder};
 use rmqtop::cli::demo::Demo;
 use rmqtop::model::broker::NodeType;
-use rmqtop::model::front::Front;
+use rmqtop::model::haproxy_state::Front;
 use rmqtop::model::name::HostName;
 use rmqtop::model::text::Shown;
 use rmqtop::sim::scenario::Scenario;

@@ -1,6 +1,7 @@
 //! The runbooks for routes, single messages and access.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{again, done, run};
 use clap::Parser;
 use rmqtop::action::Action;

@@ -1,6 +1,7 @@
 //! The smaller runbooks, each on a cluster in the right state for it.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{
     again, all_well, confirmation, done, node, run, until, well_once_mirrors_catch_up,
 };
@@ -8,15 +9,15 @@ use rmqtop::action::{Action, ReplayInto, RestartManner, Selection, StopManner};
 use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
 use rmqtop::clock;
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::findings;
 use rmqtop::guard::Mode;
 use rmqtop::model::broker::NodeType;
-use rmqtop::model::client::ConnectionRow;
+use rmqtop::model::connections::ConnectionRow;
 use rmqtop::model::message::{Looked, Start};
 use rmqtop::model::name::{ClusterName, QueueName, VhostName};
 use rmqtop::model::observation::{Payload, SourceKind};
 use rmqtop::model::text::Shown;
+use rmqtop::runs::event::RunOutcome;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Kind, Release, Seats};
 use rstest::rstest;
@@ -127,7 +128,7 @@ async fn the_cluster_recovers_from_a_partition(
     };
     let early = run(&demo, &recover).await.unwrap_err();
     assert_eq!(
-        early.instead.unwrap(),
+        early.advice().unwrap(),
         "restore the network between them first; `rmqtop check` says how"
     );
     happens(&demo, &[Event::Healed]).await;
@@ -442,7 +443,7 @@ async fn connections_are_closed_by_name_or_by_user() {
     let address = Shown::new(&before[0].ends.unwrap().client.to_string());
     let by_address = close(vec![address], None);
     let instead = demo.engine().plan(&by_address).await.unwrap_err().instead;
-    assert!(instead.unwrap().contains(two[0].as_str()));
+    assert!(instead.unwrap().words().contains(two[0].as_str()));
     let sent = done(&demo, close(two.clone(), None)).await;
     assert_eq!(sent.len(), 2, "{sent:?}");
     assert!(sent[0].contains("X-Reason: a test"), "{}", sent[0]);

@@ -5,17 +5,18 @@ use crate::{begin, planned, roots};
 use rmqtop::action::{Action, RestartManner, ServiceOrder};
 use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
-use rmqtop::executor::event::{Noticed, RunEvent, RunEventKind, RunOutcome};
 use rmqtop::executor::journal;
-use rmqtop::executor::record::RunRecord;
 use rmqtop::guard::{Confirmation, Execute, Mode, needs};
 use rmqtop::model::broker::NodeType;
-use rmqtop::model::front::Front;
+use rmqtop::model::haproxy_state::Front;
 use rmqtop::model::name::{HaproxyName, HostName, NodeName, RunId, VhostName};
 use rmqtop::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vip::takeover::Failing;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::{Noticed, RunEvent, RunEventKind, RunOutcome};
+use rmqtop::runs::record::RunRecord;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Release, Script, Unit, World};
 use rstest::rstest;
@@ -332,7 +333,7 @@ async fn the_haproxy_config_is_deployed_and_restored() {
         undo,
     };
     let refusal = run(&demo, &deploy(None, None)).await.unwrap_err();
-    let instead = refusal.instead.clone().unwrap_or_default();
+    let instead = refusal.advice().unwrap_or_default();
     assert!(
         instead.ends_with("lb-deploy --adopt rabbitmq_cluster"),
         "{refusal}: {instead}"
@@ -368,7 +369,7 @@ async fn the_keepalived_config_is_deployed_and_restored() {
         undo,
     };
     let refusal = run(&demo, &deploy(None, None)).await.unwrap_err();
-    let instead = refusal.instead.clone().unwrap_or_default();
+    let instead = refusal.advice().unwrap_or_default();
     assert!(
         instead.ends_with("vip-deploy --adopt VI_1"),
         "{refusal}: {instead}"

@@ -1,11 +1,12 @@
 //! A member whose files would keep it from starting is not stopped, and a start that fails says why.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{confirmation, node};
 use rmqtop::action::{Action, StopManner};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::guard::Mode;
 use rmqtop::runbook::plan::Verdict;
+use rmqtop::runs::event::RunOutcome;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Release, StartTrouble};
 
@@ -24,7 +25,7 @@ async fn what_cannot_start_again_is_not_restarted() {
     ] {
         let refusal = engine.plan(&action).await.unwrap_err();
         assert!(refusal.reason.contains(PLACE), "{refusal:?}");
-        assert!(refusal.instead.unwrap().contains(PLACE));
+        assert!(refusal.advice().unwrap().contains(PLACE));
     }
     let manner = StopManner::default();
     let stop = engine

@@ -3,6 +3,7 @@
 //! them up to date. This test compares the simulated cluster with them: which checks pass, which
 //! commands are sent to which host, how each step ends, and the state of the cluster afterwards.
 
+use crate::planning::Planning;
 use crate::runs::run;
 use clap::Parser;
 use regex::Regex;
@@ -12,9 +13,9 @@ use rmqtop::cli::report::Report;
 use rmqtop::cli::status::look;
 use rmqtop::cli::{Cli, Command};
 use rmqtop::clock;
-use rmqtop::executor::event::{RunEvent, RunEventKind, StepOutcome};
 use rmqtop::findings;
 use rmqtop::runbook::plan::{Plan, Preflight, Step};
+use rmqtop::runs::event::{RunEvent, RunEventKind, StepOutcome};
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::{Event, Release, Script, Size, Unit};
 use rstest::rstest;

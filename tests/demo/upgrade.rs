@@ -1,11 +1,12 @@
 //! The migration to quorum queues, feature flags, and upgrades.
 
 use crate::begin;
+use crate::planning::Planning;
 use crate::runs::{again, done};
 use rmqtop::action::Action;
-use rmqtop::executor::event::RunEvent;
 use rmqtop::executor::journal::{Audit, Durability, Journal};
 use rmqtop::model::name::VhostName;
+use rmqtop::runs::event::RunEvent;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::Release;
 use serde_json::json;

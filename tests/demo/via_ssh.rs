@@ -1,6 +1,7 @@
 //! What cannot work for an operator who reaches the hosts only through SSH.
 
 use crate::begin;
+use crate::planning::Planning;
 use rmqtop::action::Action;
 use rmqtop::model::vip::takeover::Failing;
 use rmqtop::sim::scenario::Scenario;

@@ -4,16 +4,16 @@ use super::cluster::{Cluster, Life, host};
 use super::scene::{Scene, Vip, addresses, balancer, services, view};
 use super::{VERSION, found, healthy, ids, is};
 use rmqtop::findings::{Finding, Severity};
-use rmqtop::model::balancer::{
+use rmqtop::model::haproxy_state::BalancerState;
+use rmqtop::model::haproxy_stats::{
     Backend, BalancerReport, Frontend, ServerRole, ServerRow, ServerStatus, UnreadLine,
 };
-use rmqtop::model::front::BalancerState;
-use rmqtop::model::host::{CanaryReport, ServiceReport, UnitState};
 use rmqtop::model::inventory::Access;
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use rmqtop::model::services::{CanaryReport, ServiceReport, UnitState};
 use rmqtop::model::text::Shown;
 use rstest::rstest;
 use std::time::Duration;

@@ -3,9 +3,9 @@
 
 use super::*;
 use rmqtop::cli::report::Report;
-use rmqtop::model::host::CanaryReport;
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::{Observation, SourceFailure, SourceId};
+use rmqtop::model::services::CanaryReport;
 use rstest::rstest;
 
 const HANDSHAKE: Duration = Duration::from_millis(12);

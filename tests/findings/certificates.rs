@@ -3,9 +3,9 @@
 use super::*;
 use jiff::SignedDuration;
 use rmqtop::model::certificate::{Lapse, Validity};
-use rmqtop::model::host::CanaryReport;
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::{Observation, SourceFailure, SourceId};
+use rmqtop::model::services::CanaryReport;
 use rstest::rstest;
 
 const PATHS: [(&str, SourceKind, &str); 4] = [

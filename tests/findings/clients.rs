@@ -3,7 +3,7 @@
 use super::*;
 use rmqtop::findings::needs::due;
 use rmqtop::findings::what_if::{Effect, named, what_if};
-use rmqtop::model::client::{ConnectionPage, ConnectionRow, Ends};
+use rmqtop::model::connections::{ConnectionPage, ConnectionRow, Ends};
 use rmqtop::model::inventory::{Accepted, Thresholds};
 use rstest::rstest;
 use std::time::Duration;

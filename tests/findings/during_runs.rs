@@ -59,7 +59,7 @@ fn a_run_explains_a_missing_standby_but_never_a_lost_vip() {
 fn a_run_explains_only_the_server_that_it_took_out() {
     let mut cluster = healthy();
     let mut report = balancer(&[]);
-    report.backends[0].servers[1].status = rmqtop::model::balancer::ServerStatus::Maint;
+    report.backends[0].servers[1].status = rmqtop::model::haproxy_stats::ServerStatus::Maint;
     cluster.sees(0, Payload::Haproxy(report));
     let server = |name| HaproxyName::parse(name).unwrap();
     cluster.model.expected.servers.insert(server("mq-node1"));

@@ -3,12 +3,12 @@
 use super::pair::{Pair, VIP, name};
 use rmqtop::findings::{self, Severity};
 use rmqtop::model::Model;
-use rmqtop::model::host::CanaryReport;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use rmqtop::model::services::CanaryReport;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -81,7 +81,7 @@ fn the_handshake_through_the_vip_decides_the_severity(
         at: now,
         took: Duration::ZERO,
         outcome: Ok(Payload::Haproxy(
-            rmqtop::model::balancer::BalancerReport::default(),
+            rmqtop::model::haproxy_stats::BalancerReport::default(),
         )),
     };
     model.apply(answers);

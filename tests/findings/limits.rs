@@ -3,7 +3,7 @@
 use super::balancers::{both, finding, row, with};
 use super::unseen_vip::without_ssh;
 use super::*;
-use rmqtop::model::balancer::ServerStatus;
+use rmqtop::model::haproxy_stats::ServerStatus;
 use rmqtop::model::observation::{Observation, SourceFailure, SourceId};
 use rstest::rstest;
 

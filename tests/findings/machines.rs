@@ -6,12 +6,12 @@ use super::found;
 use super::healthy;
 use super::scene::{Scene, services};
 use super::servers::listening;
-use rmqtop::model::balancer::ServerRow;
+use rmqtop::model::haproxy_stats::ServerRow;
 use rmqtop::model::inventory::{HostEntry, Keepalived};
 use rmqtop::model::name::{HostName, NodeName};
 use rmqtop::model::node::NodeState;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
-use rmqtop::model::path::MatchBasis;
+use rmqtop::model::server_mapping::MatchBasis;
 use rmqtop::model::text::Shown;
 use std::net::SocketAddr;
 

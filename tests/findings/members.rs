@@ -4,9 +4,9 @@
 use super::cluster::{Cluster, Life};
 use super::*;
 use rmqtop::model::Model;
-use rmqtop::model::host::{Exit, ServiceLife};
 use rmqtop::model::inventory::Access;
 use rmqtop::model::moment::Moment;
+use rmqtop::model::services::{Exit, ServiceLife};
 use rstest::rstest;
 
 /// No SSH is configured anywhere.

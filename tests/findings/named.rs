@@ -3,7 +3,7 @@
 use super::balancers::{backend, both, finding, row, with};
 use super::scene::Scene;
 use super::{healthy, ids};
-use rmqtop::model::balancer::{Backend, BalancerReport, ServerStatus};
+use rmqtop::model::haproxy_stats::{Backend, BalancerReport, ServerStatus};
 use rmqtop::model::observation::Payload;
 use rmqtop::model::text::Shown;
 

@@ -2,12 +2,14 @@
 
 use rmqtop::findings::{self, Finding, Severity};
 use rmqtop::model::Model;
-use rmqtop::model::host::{AddressReport, AddressVia, Dad, HostAddress, ServiceReport, UnitState};
 use rmqtop::model::inventory::{Access, HostEntry, Inventory, Keepalived, ServiceNames};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
+};
+use rmqtop::model::services::{
+    AddressReport, AddressVia, Dad, HostAddress, ServiceReport, UnitState,
 };
 use rmqtop::model::text::Shown;
 use rmqtop::model::vip::VipVerdict;

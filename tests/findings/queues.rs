@@ -6,8 +6,8 @@ use crate::scene::{Scene, view};
 use crate::{found, healthy, ids, is};
 use rmqtop::findings::Severity;
 use rmqtop::model::broker::{ApiUser, QueueFigures, QueueType};
-use rmqtop::model::host::{ServiceReport, UnitState};
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::model::services::{ServiceReport, UnitState};
 use rmqtop::model::text::Shown;
 use std::time::Duration;
 

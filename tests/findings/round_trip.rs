@@ -2,7 +2,7 @@
 
 use super::*;
 use rmqtop::model::canary::RoundTrip;
-use rmqtop::model::host::CanaryReport;
+use rmqtop::model::services::CanaryReport;
 use rstest::rstest;
 
 const DONE: RoundTrip = RoundTrip::Done {

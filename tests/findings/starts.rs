@@ -1,7 +1,7 @@
 //! Why a program does not start. The errors are those that real programs printed.
 
 use super::*;
-use rmqtop::model::host::ServiceLife;
+use rmqtop::model::services::ServiceLife;
 use rstest::rstest;
 
 const DATA: &str = "/var/lib/rabbitmq/mnesia/rabbit@rabbit-node3";

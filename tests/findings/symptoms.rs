@@ -262,7 +262,7 @@ fn a_failed_probe_needs_a_sign_from_its_own_clients(
 ) {
     let probe = json!({ "address": "192.168.0.100", "port": 1884, "protocol": "mqtt", "leads_to": 1883, "fault": fault });
     let client = json!({ "name": "lamp", "vhost": "iot", "protocol": "MQTT 3-1-1", "received": received, "ends": { "client": "192.168.0.12:40000", "broker": "192.168.0.14:1883" } });
-    let page = rmqtop::model::client::ConnectionPage {
+    let page = rmqtop::model::connections::ConnectionPage {
         rows: vec![serde_json::from_value(client).unwrap()],
         ..Default::default()
     };

@@ -1,11 +1,11 @@
 //! Clients that running programs turn away, as the scripts on the hosts report them.
 
 use super::*;
+use crate::planning;
 use rmqtop::action::Action;
-use rmqtop::model::balancer::ServerStatus;
-use rmqtop::model::client::{ConnectionPage, ConnectionRow};
+use rmqtop::model::connections::{ConnectionPage, ConnectionRow};
+use rmqtop::model::haproxy_stats::ServerStatus;
 use rmqtop::model::name::VhostName;
-use rmqtop::runbook;
 use rstest::rstest;
 use serde_json::json;
 
@@ -260,12 +260,12 @@ fn a_reload_needs_a_good_file_and_no_api(
         cluster.fails(member, SourceKind::Management, FailureKind::Tls);
     }
     let reload = Action::CertificateReload { nodes: Vec::new() };
-    match (runbook::plan(&reload, &cluster.model, cluster.now), fault) {
+    match (planning::plan(&reload, &cluster.model, cluster.now), fault) {
         (Ok(plan), None) => {
             let proof = &plan.steps[0].after[0];
-            assert!(!proof.ask(&cluster.model, cluster.now).holds());
+            assert!(!proof.evaluate(&cluster.model, cluster.now).holds());
             let after = serving(VALID, VALID, key);
-            assert!(proof.ask(&after.model, after.now).holds());
+            assert!(proof.evaluate(&after.model, after.now).holds());
         }
         (Err(refusal), Some(fault)) => assert!(refusal.reason.contains(fault), "{refusal:?}"),
         (other, _) => panic!("{other:?}"),

@@ -5,13 +5,13 @@ use super::pair::{Pair, VIP, instance, ip, name, weighed};
 use super::scene;
 use rmqtop::findings::{self, Severity};
 use rmqtop::model::Model;
-use rmqtop::model::host::{AddressReport, Dad, UnitState};
 use rmqtop::model::inventory::HostEntry;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use rmqtop::model::services::{AddressReport, Dad, UnitState};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vip::VipVerdict;
 use rmqtop::model::vrrp::{Daemon, Link, VrrpConfig, VrrpInstance, VrrpReport};

@@ -1,7 +1,7 @@
 //! A node that waits at its start: whom it waits for.
 
 use super::*;
-use rmqtop::model::host::ServiceLife;
+use rmqtop::model::services::ServiceLife;
 use rmqtop::model::shutdown::NodeFiles;
 use rstest::rstest;
 

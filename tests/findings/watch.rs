@@ -5,8 +5,8 @@ use super::healthy;
 use super::scene::{Vip, addresses, services};
 use rmqtop::cli::watch::Watcher;
 use rmqtop::findings::Severity;
-use rmqtop::model::host::UnitState;
 use rmqtop::model::observation::{FailureKind, Observation, Payload, SourceId, SourceKind};
+use rmqtop::model::services::UnitState;
 use rmqtop::timeline::Change;
 use std::time::Duration;
 

@@ -4,11 +4,11 @@
 
 use super::{Site, harm};
 use crate::action::Harm;
-use crate::executor::event::RunEventKind;
 use crate::invocation::haproxy::ServerState;
 use crate::model::name::RunId;
 use crate::runbook::side_effects::is_refused_for_loss;
 use crate::runbook::summary::Topic;
+use crate::runs::event::RunEventKind;
 use crate::runs::offer::PlanOffer;
 use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};

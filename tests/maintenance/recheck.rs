@@ -3,11 +3,11 @@
 use crate::cli::demo::Demo;
 use crate::cli::{Cli, Command};
 use crate::engine::Engine;
-use crate::executor::event::RunOutcome;
 use crate::executor::journal;
 use crate::guard::{self, Mode};
 use crate::model::name::RunId;
 use crate::runbook::difference::Difference;
+use crate::runs::event::RunOutcome;
 use crate::runs::offer::PlanOffer;
 use clap::Parser;
 use rstest::rstest;

@@ -9,16 +9,16 @@ use crate::cli::demo::Demo;
 use crate::cli::{Cli, Command};
 use crate::engine::Engine;
 use crate::engine::run::RunHandle;
-use crate::executor::event::{RunEventKind, RunOutcome};
 use crate::executor::journal;
-use crate::executor::record::RunRecord;
 use crate::guard::{self, Mode};
 use crate::invocation::Change;
 use crate::invocation::haproxy::{AdminChannel, ServerState, SetServer};
 use crate::model::name::{HaproxyName, RunId, SocketPath};
 use crate::runbook::plan::Plan;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
+use crate::runs::event::{RunEventKind, RunOutcome};
 use crate::runs::offer::PlanOffer;
+use crate::runs::record::RunRecord;
 use crate::sim::world::{BACKEND, World};
 use clap::Parser;
 use rstest::rstest;
@@ -56,7 +56,7 @@ impl Site {
         self.demo.simulation.settled().await;
     }
 
-    async fn offer(&self, line: &str) -> Result<PlanOffer, Refused> {
+    async fn offer(&self, line: &str) -> Result<PlanOffer, Refusal> {
         let Some(Command::Run(args)) = command(&format!("rmqtop run {line}")) else {
             panic!("another command");
         };
@@ -217,9 +217,9 @@ async fn a_resumed_leave_names_a_queue_that_came_meanwhile(#[case] release: &str
             .differences
             .is_empty()
     );
-    let refusal = site.engine.review(&run).await.unwrap_err();
-    assert!(refusal.reason.ends_with("deleted: late"), "{refusal:?}");
     let rest = site.engine.offer_rest(&run).await.unwrap();
+    let new_losses = rest.resumption().unwrap().new_loss_words();
+    assert!(new_losses.ends_with("deleted: late"), "{new_losses}");
     assert_eq!(harm(&rest), Harm::Loss);
     let confirmed = rest.proposal.plan.clone();
     assert!(site.launch(rest).ended().await.unwrap().is_done());

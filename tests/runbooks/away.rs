@@ -3,15 +3,15 @@
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Reply, World, act};
+use crate::planning;
 use crate::rotation::{done, plan, told};
 use rmqtop::action::{Action, StopManner};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::invocation::Change;
 use rmqtop::invocation::haproxy::{ServerState, SetServer};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::SourceKind;
-use rmqtop::runbook;
 use rmqtop::runbook::plan::Step;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 
 fn stop() -> Action {
@@ -82,7 +82,7 @@ async fn a_member_that_has_just_stopped_is_only_started() {
         model.apply(observation);
     }
     let action = Action::RestartApp { node: node(2) };
-    let plan = runbook::plan(&action, &model, now).unwrap();
+    let plan = planning::plan(&action, &model, now).unwrap();
     assert!(
         !plan.steps.iter().any(|step| order(step).is_some()),
         "{plan:#?}"

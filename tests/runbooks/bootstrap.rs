@@ -2,6 +2,7 @@
 //! type of new queues.
 
 use crate::cluster::{Cluster, host};
+use crate::planning;
 use rmqtop::action::{Action, PackageManner};
 use rmqtop::invocation::Change;
 use rmqtop::model::Model;
@@ -15,8 +16,8 @@ use rmqtop::model::shutdown::NodeFiles;
 use rmqtop::model::source::packages::{Manager, Package, PackageReport};
 use rmqtop::model::source::settings::SettingsReport;
 use rmqtop::model::text::Shown;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -64,7 +65,7 @@ fn without_broker(candidate: Option<&str>) -> Model {
 }
 
 fn plan(model: &Model, packages: PackageManner) -> Result<Plan, Refusal> {
-    runbook::plan(&Action::Bootstrap { packages }, model, Moment::ORIGIN)
+    planning::plan(&Action::Bootstrap { packages }, model, Moment::ORIGIN)
 }
 
 fn ids(plan: &Plan) -> Vec<&str> {
@@ -104,7 +105,7 @@ fn missing_packages_are_refused_or_installed_first() {
         refusal.reason,
         "rabbitmq-server is not installed on rabbit-node3"
     );
-    assert!(refusal.instead.unwrap().ends_with("bootstrap --install"));
+    assert!(refusal.advice().unwrap().ends_with("bootstrap --install"));
 
     let plan = plan(&model, PackageManner::Install).unwrap();
     let first = &plan.steps[0];

@@ -29,7 +29,7 @@ fn members_can_overrule_a_stale_queue_list(
     }
     let mut model = cluster.model(now);
     let probe = Question::ReplicasOnline { node: node(2) };
-    assert!(probe.ask(&model, now).holds());
+    assert!(probe.evaluate(&model, now).holds());
     for observation in cluster.look(&[SourceKind::Queues], now) {
         let Ok(Payload::Queues(mut page)) = observation.outcome.clone() else {
             panic!("{observation:?}");
@@ -42,7 +42,7 @@ fn members_can_overrule_a_stale_queue_list(
             ..observation
         });
     }
-    let answer = probe.ask(&model, now);
+    let answer = probe.evaluate(&model, now);
     assert_eq!(answer.holds(), has_caught_up, "{answer:?}");
 }
 
@@ -54,7 +54,7 @@ fn a_replica_on_a_down_member_is_not_online() {
         .with_queue("orders", QueueType::Quorum, &[0, 1, 2])
         .with_life(2, Life::Down);
     let probe = Question::ReplicasOnline { node: node(2) };
-    let answer = probe.ask(&cluster.model(now), now);
+    let answer = probe.evaluate(&cluster.model(now), now);
     assert_eq!(
         answer.words(),
         "the replicas of orders on rabbit@rabbit-node3 are not online"
@@ -89,7 +89,7 @@ fn waits_for_as_many_mirrors_as_the_policy_requires(
             ..observation
         });
     }
-    let answer = Question::ReplicasOnline { node: node(2) }.ask(&model, now);
+    let answer = Question::ReplicasOnline { node: node(2) }.evaluate(&model, now);
     assert_eq!(answer.holds(), are_back, "{answer:?}");
 }
 
@@ -113,7 +113,7 @@ fn an_exclusive_queue_is_not_waited_for(#[case] exclusive: Option<bool>, #[case]
             ..observation
         });
     }
-    let answer = Question::ReplicasOnline { node: node(2) }.ask(&model, now);
+    let answer = Question::ReplicasOnline { node: node(2) }.evaluate(&model, now);
     assert_eq!(answer.holds(), is_so, "{answer:?}");
 }
 
@@ -143,7 +143,7 @@ fn leaders_are_spread_as_far_as_replicas_allow(
         let replicas: Vec<usize> = replicas.bytes().map(|b| usize::from(b - b'0')).collect();
         cluster = cluster.with_queue(&format!("q{number}"), kind, &replicas);
     }
-    let answer = Question::LeadersSpread.ask(&cluster.model(now), now);
+    let answer = Question::LeadersSpread.evaluate(&cluster.model(now), now);
     assert_eq!(answer.holds(), are_spread, "{answer:?}");
 }
 
@@ -168,7 +168,7 @@ fn the_cluster_name_comes_from_current_members_only() {
         });
     }
     let name = ClusterName::parse("my_rabbitmq_cluster").unwrap();
-    let answer = Question::ClusterNamed { name }.ask(&model, now);
+    let answer = Question::ClusterNamed { name }.evaluate(&model, now);
     assert_eq!(
         answer.words(),
         "according to rabbit-node1 and rabbit-node2, it is called my_rabbitmq_cluster"

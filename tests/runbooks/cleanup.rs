@@ -2,11 +2,11 @@
 
 use crate::cluster::{Cluster, host, node};
 use crate::doubles::{Act, Reply, World, act};
+use crate::planning;
 use rmqtop::action::{Action, RestartManner};
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::inventory::Access;
 use rmqtop::model::moment::Moment;
-use rmqtop::runbook;
 use rstest::rstest;
 
 fn cluster(version: &str, queues: usize) -> Cluster {
@@ -24,7 +24,7 @@ fn rolling(manner: RestartManner) -> Action {
 
 /// The first word of each step's id.
 fn steps(cluster: &Cluster, action: &Action) -> String {
-    let plan = runbook::plan(action, &cluster.model(Moment::ORIGIN), Moment::ORIGIN).unwrap();
+    let plan = planning::plan(action, &cluster.model(Moment::ORIGIN), Moment::ORIGIN).unwrap();
     let words = plan
         .steps
         .iter()
@@ -53,7 +53,7 @@ fn the_members_own_host_asks_if_no_other_takes_commands() {
         other.access = Access::None;
     }
     let action = Action::RestartApp { node: node(2) };
-    let plan = runbook::plan(&action, &model, Moment::ORIGIN).unwrap();
+    let plan = planning::plan(&action, &model, Moment::ORIGIN).unwrap();
     let wait = plan.steps.iter().find(|step| step.awaits_cleanup());
     assert_eq!(wait.map(|step| &step.host), Some(&host(2)));
 }

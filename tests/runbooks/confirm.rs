@@ -1,11 +1,11 @@
 //! Who gets a permit, and for what.
 
 use crate::cluster::{Cluster, node};
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::config::AccessRule;
 use rmqtop::guard::{Confirmation, Denied, Execute, Mode, ReadOnly, Requested, permit};
 use rmqtop::model::moment::Moment;
-use rmqtop::runbook;
 use rmqtop::runbook::plan::Plan;
 use rstest::rstest;
 
@@ -14,7 +14,7 @@ const NODE: &str = "rabbit@rabbit-node3";
 pub(crate) fn plan() -> Plan {
     let now = Moment::ORIGIN;
     let action = Action::RestartApp { node: node(2) };
-    runbook::plan(&action, &Cluster::healthy().model(now), now).unwrap()
+    planning::plan(&action, &Cluster::healthy().model(now), now).unwrap()
 }
 
 #[derive(Debug, PartialEq)]

@@ -2,8 +2,10 @@
 //! manual instructions.
 
 use crate::cluster::{Cluster, node};
+use crate::planning;
 use rmqtop::action::{Action, PackageManner};
 use rmqtop::model::Model;
+use rmqtop::model::aim::Aim;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::{HostName, ServiceName};
 use rmqtop::runbook;
@@ -42,7 +44,7 @@ fn actions_unsupported_in_containers_are_refused_with_a_reason() {
         (deploy(Vec::new()), "lb"),
         (deploy(vec![first]), "lb"),
     ] {
-        let refusal = runbook::plan(&action, &model, Moment::ORIGIN).unwrap_err();
+        let refusal = planning::plan(&action, &model, Moment::ORIGIN).unwrap_err();
         let words = format!("uses the container {container}, ");
         assert!(refusal.reason.contains(&words), "{refusal:?}");
         assert!(refusal.instead.is_some(), "{refusal:?}");
@@ -60,14 +62,14 @@ fn actions_unsupported_in_containers_are_refused_with_a_reason() {
 fn an_exported_script_runs_commands_in_the_container() {
     let model = contained();
     let action = Action::RestartApp { node: node(2) };
-    let plan = runbook::plan(&action, &model, Moment::ORIGIN).unwrap();
+    let plan = planning::plan(&action, &model, Moment::ORIGIN).unwrap();
     let ways = Ways {
         ssh: &BTreeMap::new(),
         ssh_config: None,
         sudo: &BTreeSet::new(),
         inventory: &model.inventory,
     };
-    let script = export::plan_script(&plan, ways);
+    let script = export::plan_script(&plan, ways, &Aim::default());
     let sent = "rmqtop mq exec -i mq rabbitmqctl -n rabbit@";
     assert_eq!(script.matches(sent).count(), 2, "{script}");
 }

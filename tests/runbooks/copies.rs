@@ -3,10 +3,10 @@
 //! command is in its copy before the command arrives.
 
 use crate::doubles::{Act, Ran, World, restart};
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::executor::journal::copy::{HostRuns, JournalCopy, adopt};
 use rmqtop::executor::journal::{self, Journal};
 use rmqtop::executor::state::StateDir;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use std::fs;
 use std::time::Duration;
 

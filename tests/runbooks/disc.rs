@@ -4,17 +4,18 @@
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Outlines, World, act, commands, faulted, overtaken, twice};
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::model::Model;
 use rmqtop::model::broker::NodeType;
-use rmqtop::model::data::{DataReport, DataState};
-use rmqtop::model::host::PortKind;
+use rmqtop::model::data_directory::{DataReport, DataState};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::DataPath;
 use rmqtop::model::observation::{Payload, SourceKind};
+use rmqtop::model::services::PortKind;
 use rmqtop::model::text::Shown;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
 use rstest::rstest;
 
 /// The test cases, named after runbook and starting state. All act on member 3.
@@ -60,7 +61,7 @@ fn before(name: &str) -> Cluster {
 }
 
 fn planned(action: &Action, model: &Model) -> Result<Plan, Refusal> {
-    runbook::plan(action, model, Moment::ORIGIN)
+    planning::plan(action, model, Moment::ORIGIN)
 }
 
 fn plan(name: &str) -> Plan {
@@ -119,7 +120,7 @@ async fn a_run_is_refused_if_the_cluster_changed_since_planning() {
 /// Asserts that `action` is refused with this reason and this alternative.
 fn refused(action: &Action, model: &Model, reason: &str, instead: &str) {
     let refusal = planned(action, model).unwrap_err();
-    let told = refusal.instead.unwrap_or_default();
+    let told = refusal.advice().unwrap_or_default();
     assert!(refusal.reason.contains(reason), "{}", refusal.reason);
     assert!(told.contains(instead), "{told}");
 }
@@ -218,10 +219,12 @@ fn a_refused_join_gives_the_reason() {
     let mut model = cluster.model(Moment::ORIGIN);
     let mut seen = cluster.look(&[SourceKind::Names], Moment::ORIGIN);
     let mut seen = seen.pop().unwrap();
-    seen.outcome = Ok(Payload::Names(rmqtop::model::host::NameReport::default()));
+    seen.outcome = Ok(Payload::Names(
+        rmqtop::model::services::NameReport::default(),
+    ));
     model.apply(seen.clone());
     // If the Erlang VMs reach each other, the result of getent does not matter.
-    let plan = runbook::plan(&join(), &model, Moment::ORIGIN).unwrap();
+    let plan = planning::plan(&join(), &model, Moment::ORIGIN).unwrap();
     let names = plan.preflight.iter().find(|check| check.id == "P14");
     assert_eq!(names.unwrap().verdict, Verdict::Warning);
 
@@ -245,7 +248,7 @@ fn a_closed_port_keeps_a_node_from_joining() {
     let mut cluster = Cluster::healthy();
     cluster.strangers = vec![2];
     let ports = |cluster: &Cluster| {
-        let plan = runbook::plan(&join(), &cluster.model(Moment::ORIGIN), Moment::ORIGIN).unwrap();
+        let plan = planning::plan(&join(), &cluster.model(Moment::ORIGIN), Moment::ORIGIN).unwrap();
         let check = plan.preflight.iter().find(|check| check.id == "P84");
         check.unwrap().verdict
     };
@@ -297,10 +300,10 @@ fn a_member_without_its_data_is_not_started() {
         "forget rabbit@rabbit-node3",
     );
     let restart = Action::RestartNode { node: node(2) };
-    assert!(runbook::plan(&restart, &model, Moment::ORIGIN).is_err());
+    assert!(planning::plan(&restart, &model, Moment::ORIGIN).is_err());
 
     let start = Action::StartCluster;
-    let plan = runbook::plan(&start, &model, Moment::ORIGIN).unwrap();
+    let plan = planning::plan(&start, &model, Moment::ORIGIN).unwrap();
     assert!(plan.steps.iter().all(|step| step.host != host(2)));
     assert_eq!(
         plan.blast_radius,
@@ -314,13 +317,13 @@ fn a_member_without_its_data_is_not_started() {
     cluster.strangers = vec![2];
     let model = cluster.model(Moment::ORIGIN);
     let action = Action::StartNode { node: node(2) };
-    assert!(runbook::plan(&action, &model, Moment::ORIGIN).is_ok());
+    assert!(planning::plan(&action, &model, Moment::ORIGIN).is_ok());
 
     // A forgotten node keeps crashing because of its old data.
     cluster.wiped.clear();
     let model = cluster.model(Moment::ORIGIN);
-    let refusal = runbook::plan(&action, &model, Moment::ORIGIN).unwrap_err();
-    let instead = refusal.instead.unwrap();
+    let refusal = planning::plan(&action, &model, Moment::ORIGIN).unwrap_err();
+    let instead = refusal.advice().unwrap();
     assert!(
         instead.starts_with("rejoin rabbit@rabbit-node3"),
         "{instead}"

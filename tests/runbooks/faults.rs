@@ -5,12 +5,12 @@ use crate::cluster::{Cluster, Life};
 use crate::doubles::{
     Act, Ran, Reply, World, clock, confirmed, execute, plan, restart, restart_with, resume,
 };
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::executor::journal;
-use rmqtop::executor::record::{RunRecord, StepState};
-use rmqtop::executor::report;
 use rmqtop::model::name::RunId;
 use rmqtop::model::observation::SourceKind;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
+use rmqtop::runs::record::{RunRecord, StepState};
+use rmqtop::runs::report;
 use rstest::rstest;
 use std::time::Duration;
 

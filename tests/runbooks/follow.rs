@@ -4,10 +4,10 @@
 use crate::doubles::{Act, Ran, World, holder, restart};
 use rmqtop::engine::follow::Follower;
 use rmqtop::engine::run::OwnRuns;
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::lock::ClusterLock;
-use rmqtop::executor::record::{Look, Writer};
 use rmqtop::executor::state::StateDir;
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::record::{Look, Writer};
 use std::fs::{self, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;

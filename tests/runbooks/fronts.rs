@@ -2,14 +2,14 @@
 
 use crate::cluster::{Cluster, Life};
 use crate::doubles::{Act, Reply, World, act, twice};
+use crate::planning;
 use rmqtop::action::{Action, ServerManner};
-use rmqtop::executor::event::RunOutcome;
-use rmqtop::executor::record::RunRecord;
 use rmqtop::invocation::haproxy::ServerState;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::text::Shown;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::Refusal;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::record::RunRecord;
 use rstest::rstest;
 
 fn tell(server: &str, to: &str) -> Action {
@@ -41,7 +41,7 @@ fn busy() -> Cluster {
 
 fn refusal(action: &Action, cluster: &Cluster) -> Refusal {
     let now = Moment::ORIGIN;
-    runbook::plan(action, &cluster.model(now), now).unwrap_err()
+    planning::plan(action, &cluster.model(now), now).unwrap_err()
 }
 
 #[rstest]
@@ -145,7 +145,7 @@ fn every_load_balancer_must_accept_commands() {
 async fn remaining_sessions_are_closed_at_the_deadline() {
     let action = empty("mq-node3", "90s");
     let now = Moment::ORIGIN;
-    let plan = runbook::plan(&action, &busy().model(now), now).unwrap();
+    let plan = planning::plan(&action, &busy().model(now), now).unwrap();
     assert_eq!(
         plan.blast_radius[0],
         "mq-node3 gets no new clients; its 4 sessions can continue for 1m30s, then the rest are \
@@ -191,7 +191,7 @@ fn closing_sessions_requires_a_socket() {
         ..busy()
     };
     let now = Moment::ORIGIN;
-    let drained = runbook::plan(&tell("mq-node3", "drain"), &cluster.model(now), now);
+    let drained = planning::plan(&tell("mq-node3", "drain"), &cluster.model(now), now);
     assert!(drained.is_ok(), "{drained:?}");
     assert_eq!(
         refusal(&empty("mq-node3", "10m"), &cluster).reason,

@@ -3,10 +3,10 @@
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Ran, World, act, holder, restart, resume, unheld};
 use rmqtop::action::Action;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::executor::hosts::HostLockError;
 use rmqtop::model::name::RunId;
 use rmqtop::remote::outcome::Output;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use rstest::rstest;
 use std::collections::BTreeMap;
 use std::fs;

@@ -2,15 +2,18 @@
 
 use crate::cluster::{Cluster, node};
 use crate::doubles::{Act, Reply, World, act, confirmed, execute, plan, resume};
+use crate::planning;
 use rmqtop::action::{Action, Selection};
-use rmqtop::executor::event::RunOutcome;
-use rmqtop::executor::{journal, report};
+use rmqtop::executor::journal;
+use rmqtop::model::aim::Aim;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::inventory::Inventory;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::{QueueName, VhostName};
 use rmqtop::runbook::export::{self, Ways};
 use rmqtop::runbook::plan::{Plan, Step};
+use rmqtop::runs::event::RunOutcome;
+use rmqtop::runs::report;
 use rstest::rstest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -34,7 +37,7 @@ fn move_orders() -> Plan {
     for thing in (action.spec().looks_into)(&action) {
         model.apply(cluster.look_into(&thing, now));
     }
-    rmqtop::runbook::plan(&action, &model, now).unwrap()
+    planning::plan(&action, &model, now).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -70,7 +73,7 @@ fn a_script_that_cannot_do_the_work_fails() {
         sudo: &BTreeSet::new(),
         inventory: &Inventory::default(),
     };
-    let script = export::plan_script(&plan, ways);
+    let script = export::plan_script(&plan, ways, &Aim::default());
     let ended = Command::new("sh").args(["-c", &script]).output().unwrap();
     assert_eq!(ended.status.code(), Some(2), "{script}");
     assert!(String::from_utf8_lossy(&ended.stderr).contains("step 1"));

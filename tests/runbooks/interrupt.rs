@@ -4,9 +4,9 @@
 use crate::cluster::Cluster;
 use crate::doubles::{Act, Reply, World, confirmed, execute, holder, plan, restart_with};
 use rmqtop::executor::control::{Controller, Stop, channel};
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use rmqtop::model::name::RunId;
 use rmqtop::runbook::plan::Step;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
 use rstest::rstest;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};

@@ -3,10 +3,10 @@
 
 use crate::doubles::{Act, Ran, World, restart};
 use proptest::prelude::*;
-use rmqtop::executor::event::RunEvent;
 use rmqtop::executor::journal::{self, Audit, Durability, Journal, JournalError, Tail};
 use rmqtop::executor::state::StateDir;
 use rmqtop::model::name::RunId;
+use rmqtop::runs::event::RunEvent;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;

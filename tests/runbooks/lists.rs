@@ -3,21 +3,23 @@
 
 use crate::cluster::{Cluster, EVERYTHING, Life, Queue, node};
 use crate::doubles::{Act, Reply, World, act};
+use crate::planning;
 use rmqtop::action::Action;
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::model::Model;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::ClusterName;
 use rmqtop::model::observation::SourceKind;
 use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 use std::time::Duration;
 
 fn plan(action: &Action, cluster: &Cluster) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(action, &cluster.model(now), now)
+    planning::plan(action, &cluster.model(now), now)
 }
 
 /// The list of all queues is only requested if it can change the plan.
@@ -66,8 +68,8 @@ fn plans_that_skip_the_queue_list_do_not_depend_on_it() {
         for observation in cluster.look(&kinds, now) {
             unasked.apply(observation);
         }
-        let with = runbook::plan(&action, &cluster.model(now), now).unwrap();
-        let without = runbook::plan(&action, &unasked, now);
+        let with = planning::plan(&action, &cluster.model(now), now).unwrap();
+        let without = planning::plan(&action, &unasked, now);
         assert_eq!(Ok(with), without, "{action}");
     }
 }

@@ -55,6 +55,9 @@ mod membership;
 #[cfg(test)]
 mod older_hosts;
 #[cfg(test)]
+#[path = "../support/planning.rs"]
+mod planning;
+#[cfg(test)]
 mod plans;
 #[cfg(test)]
 mod policy;

@@ -4,7 +4,7 @@
 use crate::cluster::{Cluster, node};
 use crate::doubles::{Happening, World, act};
 use rmqtop::action::{Action, RestartManner, StopManner};
-use rmqtop::executor::event::RunOutcome;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 
 /// The runbooks guarded by P4 (no alarms) and P11 (another server is available).

@@ -3,14 +3,16 @@
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Outlines, Reply, World, act, commands, overtaken, twice};
+use crate::planning;
 use rmqtop::action::{Action, StopManner};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::NodeName;
 use rmqtop::model::observation::SourceKind;
 use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -51,7 +53,7 @@ fn before(name: &str) -> Cluster {
 
 fn plan(name: &str, cluster: &Cluster) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(&action(name), &cluster.model(now), now)
+    planning::plan(&action(name), &cluster.model(now), now)
 }
 
 #[test]
@@ -183,7 +185,7 @@ fn an_unsuitable_starting_state_is_refused(
     #[case] first: &str,
 ) {
     let refusal = plan(name, &Cluster::untold().with_life(2, life)).unwrap_err();
-    let instead = refusal.instead.unwrap();
+    let instead = refusal.advice().unwrap();
     assert!(instead.contains(first), "{instead}");
 }
 
@@ -261,7 +263,7 @@ fn a_dead_load_balancer_does_not_prevent_the_stop_of_a_broker() {
 async fn the_only_member_can_be_stopped(#[case] action: Action) {
     let now = Moment::ORIGIN;
     let cluster = Cluster::of(1);
-    let plan = runbook::plan(&action, &cluster.model(now), now).unwrap();
+    let plan = planning::plan(&action, &cluster.model(now), now).unwrap();
     let p11 = plan.preflight.iter().find(|check| check.id == "P11");
     assert_eq!(p11.unwrap().verdict, Verdict::Warning);
     let acts = (0..commands(&plan)).map(|_| Act::works());

@@ -5,15 +5,16 @@ use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{
     Act, Outlines, Reply, World, act, commands, faulted, overtaken, resume, twice,
 };
+use crate::planning;
 use rmqtop::action::Action;
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::model::broker::{NodeType, QueueType, ViewScope};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::ClusterName;
 use rmqtop::model::observation::{Observation, Payload, SourceKind};
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
 use rmqtop::runbook::question::Question;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -98,7 +99,7 @@ fn before(name: &str) -> Cluster {
 
 fn plan(name: &str, cluster: &Cluster) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(&action(name), &cluster.model(now), now)
+    planning::plan(&action(name), &cluster.model(now), now)
 }
 
 #[test]
@@ -122,7 +123,7 @@ async fn two_fresh_nodes_join_the_first() {
         kind: NodeType::Disc,
     };
     let count =
-        commands(&runbook::plan(&join, &cluster.model(Moment::ORIGIN), Moment::ORIGIN).unwrap());
+        commands(&planning::plan(&join, &cluster.model(Moment::ORIGIN), Moment::ORIGIN).unwrap());
     let ran = twice(&join, cluster, count).await;
     assert_eq!(ran.cluster.members(), [0, 2], "{}", ran.story());
 }
@@ -226,7 +227,7 @@ fn ram_members_are_allowed_on_4_0_with_mnesia(#[case] name: &str) {
 
 fn refused(name: &str, cluster: &Cluster) -> String {
     let refusal = plan(name, cluster).unwrap_err();
-    let instead = refusal.instead.unwrap_or_default();
+    let instead = refusal.advice().unwrap_or_default();
     format!("{}\ninstead: {instead}", refusal.reason)
 }
 
@@ -293,7 +294,7 @@ fn a_stream_loses_its_only_replica_only_with_consent() {
     let cluster = before("forget-dead").with_queue("events", QueueType::Stream, &[2]);
     let refusal = plan("forget-dead", &cluster).unwrap_err();
     assert!(refusal.reason.ends_with("events in vhost /"), "{refusal}");
-    assert!(refusal.instead.unwrap().contains("--accept-loss"));
+    assert!(refusal.advice().unwrap().contains("--accept-loss"));
 }
 
 #[test]
@@ -306,7 +307,7 @@ fn the_target_of_a_join_must_be_usable() {
     };
     let cluster = before("join").with_life(1, Life::Down);
     let refused = |to| {
-        let refusal = runbook::plan(&join(to), &cluster.model(now), now).unwrap_err();
+        let refusal = planning::plan(&join(to), &cluster.model(now), now).unwrap_err();
         refusal.reason
     };
     assert_eq!(
@@ -343,7 +344,7 @@ fn an_answer_that_covers_one_node_removes_nobody() {
         });
     }
     for name in ["forget-dead", "rejoin", "leave", "join"] {
-        let refusal = runbook::plan(&action(name), &model, now).unwrap_err();
+        let refusal = planning::plan(&action(name), &model, now).unwrap_err();
         assert!(
             refusal.reason.contains("does not list its members"),
             "{name}: {}",
@@ -354,7 +355,7 @@ fn an_answer_that_covers_one_node_removes_nobody() {
         node: node(2),
         by: node(0),
     };
-    assert_eq!(gone.ask(&model, now).verdict, Verdict::CannotTell);
+    assert_eq!(gone.evaluate(&model, now).verdict, Verdict::CannotTell);
 }
 
 /// For a while the row of a new stream lists no replicas: that does not mean that there are none.
@@ -365,11 +366,11 @@ fn an_answer_that_covers_one_node_removes_nobody() {
 fn a_member_is_kept_while_the_replicas_of_a_stream_are_unknown(#[case] name: &str) {
     let cluster = Cluster::healthy().with_queue("new", QueueType::Stream, &[]);
     let now = Moment::ORIGIN;
-    let refusal = runbook::plan(&action(name), &cluster.model(now), now).unwrap_err();
+    let refusal = planning::plan(&action(name), &cluster.model(now), now).unwrap_err();
     assert_eq!(refusal.reason, "the replicas of new are not known");
     assert!(refusal.may_pass);
     let plain = Cluster::healthy().with_queue("old", QueueType::Stream, &[0, 1]);
-    let steps = runbook::plan(&action(name), &plain.model(now), now)
+    let steps = planning::plan(&action(name), &plain.model(now), now)
         .unwrap()
         .steps;
     // The list may not show a replica that the member has just got.
@@ -393,10 +394,10 @@ fn a_stopped_member_with_replicas_cannot_leave_on_4_3(
     cluster.version = version.to_owned();
     let now = Moment::ORIGIN;
     let leave = Action::Leave { node: node(2) };
-    let planned = runbook::plan(&leave, &cluster.model(now), now);
+    let planned = planning::plan(&leave, &cluster.model(now), now);
     assert_eq!(planned.is_ok(), may_leave, "{planned:?}");
     if let Err(refusal) = planned {
-        let instead = refusal.instead.unwrap();
+        let instead = refusal.advice().unwrap();
         assert!(
             instead.starts_with("forget rabbit@rabbit-node3"),
             "{instead}"

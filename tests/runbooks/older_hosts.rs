@@ -2,16 +2,16 @@
 //! keepalived 1.3, HAProxy 2.1. Also the article's HAProxy, which has no service.
 
 use crate::cluster::{Cluster, host, node};
+use crate::planning;
 use crate::written::{PROXY, model, written};
 use rmqtop::action::{Action, RestartManner, ServiceOrder};
 use rmqtop::invocation::{Change, ServiceVerb};
 use rmqtop::model::Model;
-use rmqtop::model::front::Front;
-use rmqtop::model::host::UnitState;
+use rmqtop::model::haproxy_state::Front;
 use rmqtop::model::inventory::BlueprintEntry;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::{Observation, SourceId, SourceKind};
-use rmqtop::runbook;
+use rmqtop::model::services::UnitState;
 use rmqtop::runbook::plan::{Plan, Verdict};
 use rmqtop::runbook::question::Question;
 use rstest::rstest;
@@ -55,12 +55,12 @@ fn a_check_that_selinux_would_block_is_not_deployed() {
             (SourceKind::Settings, "enforcing 1\nend\n"),
             (SourceKind::ConfigCheck, &checked),
         ];
-        runbook::plan(&vip_deploy(), &answering(&answers), NOW)
+        planning::plan(&vip_deploy(), &answering(&answers), NOW)
     };
     let refusal = plan("connects keepalived 0\n").unwrap_err();
     assert!(
         refusal
-            .instead
+            .advice()
             .unwrap()
             .ends_with("setsebool -P keepalived_connect_any 1")
     );
@@ -75,11 +75,11 @@ fn a_check_that_selinux_would_block_is_not_deployed() {
 fn selinux_refuses_a_proxy_unless_haproxy_already_gets_through() {
     let mut model = answering(&[(SourceKind::Settings, "enforcing 1\nconnects 0 0\nend\n")]);
     assert_eq!(
-        verdict(&runbook::plan(&PROXY, &model, NOW).unwrap(), "P97"),
+        verdict(&planning::plan(&PROXY, &model, NOW).unwrap(), "P97"),
         Some(Verdict::Warning)
     );
     model.balancers.clear();
-    let refusal = runbook::plan(&PROXY, &model, NOW).unwrap_err();
+    let refusal = planning::plan(&PROXY, &model, NOW).unwrap_err();
     assert!(
         refusal.reason.ends_with("haproxy_connect_any is off"),
         "{refusal:?}"
@@ -89,7 +89,7 @@ fn selinux_refuses_a_proxy_unless_haproxy_already_gets_through() {
 #[test]
 fn a_keepalived_that_cannot_check_its_file_is_neither_passed_nor_awaited() {
     let model = answering(&[(SourceKind::ConfigCheck, "checked keepalived -1\nend\n")]);
-    let plan = runbook::plan(&vip_deploy(), &model, NOW).unwrap();
+    let plan = planning::plan(&vip_deploy(), &model, NOW).unwrap();
     assert_eq!(verdict(&plan, "P63"), Some(Verdict::Warning));
     let mut conditions = plan.steps.iter().flat_map(|step| &step.before);
     assert!(!conditions.any(|it| matches!(it, Question::ConfigFits { .. })));
@@ -129,7 +129,7 @@ fn a_haproxy_without_a_service_is_reloaded_as_a_process() {
             program: Front::Haproxy,
             order: ServiceOrder::Reload,
         };
-        let plan = runbook::plan(&action, &model, NOW).unwrap();
+        let plan = planning::plan(&action, &model, NOW).unwrap();
         assert!(matches!(plan.steps[0].change, Some(Change::Service { verb, .. }) if verb == sent));
     }
 }
@@ -145,7 +145,7 @@ fn maintenance_mode_is_used_only_where_it_keeps_messages(
 ) {
     let mut cluster = Cluster::healthy();
     cluster.version = version.to_owned();
-    let plan = |action| runbook::plan(&action, &cluster.model(NOW), NOW);
+    let plan = |action| planning::plan(&action, &cluster.model(NOW), NOW);
     let rolling = Action::RollingRestart {
         only: Vec::new(),
         manner: RestartManner::Service,

@@ -2,15 +2,17 @@
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::Outlines;
+use crate::planning;
 use rmqtop::action::Action;
+use rmqtop::model::aim::Aim;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::inventory::Inventory;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::NodeName;
 use rmqtop::model::observation::{FailureKind, Observation, SourceFailure, SourceId, SourceKind};
-use rmqtop::runbook;
 use rmqtop::runbook::export::{self, Ways};
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
 use rstest::rstest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -23,7 +25,7 @@ fn restart(index: usize) -> Action {
 
 fn plan(cluster: &Cluster, index: usize) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(&restart(index), &cluster.model(now), now)
+    planning::plan(&restart(index), &cluster.model(now), now)
 }
 
 fn verdicts(refusal: &Refusal) -> BTreeMap<&str, Verdict> {
@@ -204,13 +206,13 @@ fn a_stale_source_is_named_with_its_age() {
     for observation in later.look(&crate::cluster::EVERYTHING, now) {
         model.apply(observation);
     }
-    let refusal = runbook::plan(&restart(2), &model, now).unwrap_err();
+    let refusal = planning::plan(&restart(2), &model, now).unwrap_err();
     assert_eq!(
         refusal.reason,
         "the management answer of rabbit-node1 is 16 s old, and now fails: no answer within 10 s"
     );
     let silent = Moment::ORIGIN.later(Duration::from_secs(120));
-    let refusal = runbook::plan(&restart(2), &model, silent).unwrap_err();
+    let refusal = planning::plan(&restart(2), &model, silent).unwrap_err();
     assert_eq!(verdicts(&refusal)["P1"], Verdict::Failed);
 }
 
@@ -232,8 +234,8 @@ fn a_member_without_management_does_not_block_other_restarts(#[case] kind: Failu
         took: Duration::ZERO,
         outcome: Err(SourceFailure::new(kind, "as it is")),
     });
-    runbook::plan(&restart(2), &model, now).unwrap();
-    let refusal = runbook::plan(&restart(0), &model, now).unwrap_err();
+    planning::plan(&restart(2), &model, now).unwrap();
+    let refusal = planning::plan(&restart(0), &model, now).unwrap_err();
     let p1 = refusal.preflight.iter().find(|it| it.id == "P1").unwrap();
     assert_eq!(p1.verdict, Verdict::Failed);
     // The sources that are current are no evidence against the plan.
@@ -259,7 +261,7 @@ fn only_a_late_answer_is_requested_again(
             model.apply(observation);
         }
     }
-    let refusal = runbook::plan(&restart(2), &model, now).unwrap_err();
+    let refusal = planning::plan(&restart(2), &model, now).unwrap_err();
     assert_eq!(verdicts(&refusal)["P1"], Verdict::Failed);
     assert_eq!(refusal.may_pass, again, "{refusal}");
 }
@@ -286,11 +288,11 @@ fn an_unknown_member_is_refused_and_known_ones_are_listed() {
         node: NodeName::parse("rabbit@elsewhere").unwrap(),
     };
     let now = Moment::ORIGIN;
-    let refusal = runbook::plan(&action, &Cluster::healthy().model(now), now).unwrap_err();
+    let refusal = planning::plan(&action, &Cluster::healthy().model(now), now).unwrap_err();
     assert!(refusal.reason.contains("rabbit@elsewhere"));
     assert!(
         refusal
-            .instead
+            .advice()
             .unwrap()
             .contains("rabbit@rabbit-node1, rabbit@rabbit-node2")
     );
@@ -302,7 +304,7 @@ fn a_member_that_is_down_is_not_restarted() {
     assert!(!refusal.preflight.is_empty());
     assert!(
         refusal
-            .instead
+            .advice()
             .unwrap()
             .contains("start-node rabbit@rabbit-node3")
     );
@@ -325,7 +327,7 @@ fn an_unknown_metadata_store_forbids_the_stop() {
     let now = Moment::ORIGIN;
     let mut model = cluster.model(now);
     model.metadata_store = rmqtop::model::reading::Reading::default();
-    let refusal = runbook::plan(&restart(2), &model, now).unwrap_err();
+    let refusal = planning::plan(&restart(2), &model, now).unwrap_err();
     assert_eq!(verdicts(&refusal)["P2"], Verdict::CannotTell);
 }
 
@@ -365,7 +367,7 @@ fn the_fingerprint_changes_only_with_relevant_state() {
     cluster.queues.retain(|queue| queue.name != "orders");
     assert_eq!(of(&cluster), calm, "counters do not count");
     let later = now.later(Duration::from_secs(3));
-    let aged = runbook::plan(&restart(2), &Cluster::healthy().model(now), later).unwrap();
+    let aged = planning::plan(&restart(2), &Cluster::healthy().model(now), later).unwrap();
     assert_eq!(aged.fingerprint, calm, "ages do not count");
     assert_ne!(of(&Cluster::healthy().with_life(1, Life::Down)), calm);
     let mut moved = Cluster::healthy();
@@ -395,7 +397,7 @@ fn the_script_uses_sudo_where_rmqtop_does() {
         sudo: &BTreeSet::from([plan.steps[0].host.clone()]),
         inventory: &Inventory::default(),
     };
-    let script = export::plan_script(&plan, ways);
+    let script = export::plan_script(&plan, ways, &Aim::default());
     let sent = script.lines().filter(|line| line.starts_with("ssh "));
     let sent: Vec<&str> = sent.collect();
     assert_eq!(sent.len(), 2, "{script}");
@@ -422,6 +424,7 @@ fn the_script_is_quoted() {
             sudo: &BTreeSet::new(),
             inventory: &Inventory::default(),
         },
+        &Aim::default(),
     );
     insta::assert_snapshot!("script", script);
     let commands: Vec<&str> = script

@@ -4,10 +4,11 @@
 use crate::cluster::policies::rule;
 use crate::cluster::{Cluster, Life};
 use crate::doubles::{Act, Outlines, Reply, World, act, clock, confirmed, execute};
+use crate::planning;
 use insta::assert_snapshot;
 use rmqtop::action::Action;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::model::Model;
+use rmqtop::model::aim::Aim;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::inventory::Inventory;
 use rmqtop::model::moment::Moment;
@@ -18,7 +19,9 @@ use rmqtop::model::text::Shown;
 use rmqtop::runbook;
 use rmqtop::runbook::export::{self, Ways};
 use rmqtop::runbook::loss::Consent;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -68,7 +71,7 @@ fn release(mut cluster: Cluster, version: &str) -> Cluster {
 
 fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(action, &cluster.surveyed(now), now)
+    planning::plan(action, &cluster.surveyed(now), now)
 }
 
 /// The plan of an operator who accepts a loss if that is needed, and whether it was.
@@ -151,7 +154,10 @@ fn a_script_contains_the_whole_request_but_no_password() {
         sudo: &BTreeSet::new(),
         inventory: &Inventory::default(),
     };
-    assert_snapshot!("policy_script", export::plan_script(&plan, ways));
+    assert_snapshot!(
+        "policy_script",
+        export::plan_script(&plan, ways, &Aim::default())
+    );
 }
 
 #[test]
@@ -167,7 +173,7 @@ fn a_key_that_the_release_does_not_support_is_refused() {
         "{refusal}"
     );
     assert!(refusal.reason.contains("4.0.5"), "{refusal}");
-    assert!(refusal.instead.unwrap().contains("quorum queues"));
+    assert!(refusal.advice().unwrap().contains("quorum queues"));
     let kinds = PolicyRule {
         apply_to: ApplyTo::QuorumQueues,
         ..rule("p", "^", 0, r#"{"max-length":100}"#)
@@ -198,7 +204,7 @@ fn mirroring_is_refused_on_4_0_and_unreplicated_queues_are_named() {
             refusal.reason.contains("removed in RabbitMQ 4.0"),
             "{refusal}"
         );
-        assert!(refusal.instead.unwrap().contains("orders"));
+        assert!(refusal.advice().unwrap().contains("orders"));
     }
 }
 
@@ -399,7 +405,7 @@ async fn a_run_is_refused_if_a_member_stopped_since_planning() {
 async fn without_a_journal_nothing_is_sent() {
     let cluster = with_queues();
     let now = clock();
-    let plan = runbook::plan(&set(ha_all()), &cluster.model(now), now).unwrap();
+    let plan = planning::plan(&set(ha_all()), &cluster.model(now), now).unwrap();
     let permit = confirmed(&plan);
     let full = |what: &RunEventKind| matches!(what, RunEventKind::Sending { .. });
     let ran = execute(World::new(cluster, []), &plan, permit, full, |_, _| {}).await;

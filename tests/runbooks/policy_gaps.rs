@@ -2,13 +2,14 @@
 
 use crate::cluster::Cluster;
 use crate::cluster::policies::rule;
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::model::Model;
 use rmqtop::model::broker::{QueueFacts, QueueType};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::policy::PolicyRule;
 use rmqtop::model::text::Shown;
-use rmqtop::runbook::{self, plan::Plan};
+use rmqtop::runbook::plan::Plan;
 use rstest::rstest;
 
 const NOW: Moment = Moment::ORIGIN;
@@ -32,7 +33,7 @@ fn cluster(length: Option<u32>) -> Cluster {
 fn plan_for(length: Option<u32>, model: &Model) -> Plan {
     let PolicyRule { vhost, name, .. } = cap(0);
     let set = length.map(|it| Action::PolicySet { rule: cap(it) });
-    runbook::plan(
+    planning::plan(
         &set.unwrap_or(Action::PolicyClear { vhost, name }),
         model,
         NOW,

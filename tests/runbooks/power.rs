@@ -4,16 +4,17 @@
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Act, Outlines, Ran, Reply, World, act, clock, faulted, resume, twice};
+use crate::planning;
 use rmqtop::action::Action;
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::remembered::last_stop;
 use rmqtop::invocation::{Change, CtlVerb};
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::SourceKind;
 use rmqtop::model::shutdown::StopRecord;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -111,7 +112,7 @@ fn before(name: &str) -> Cluster {
 
 fn plan_on(action: &Action, cluster: &Cluster) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN.later(Duration::from_secs(600));
-    runbook::plan(action, &cluster.model(now), now)
+    planning::plan(action, &cluster.model(now), now)
 }
 
 fn plan(name: &str, cluster: &Cluster) -> Result<Plan, Refusal> {
@@ -279,7 +280,7 @@ fn a_member_that_cannot_start_must_be_repaired_first(
     match (plan_on(&Action::StartCluster, &cluster), instead) {
         (Ok(_), None) => {}
         (Err(refusal), Some(words)) => {
-            let told = refusal.instead.unwrap();
+            let told = refusal.advice().unwrap();
             assert!(told.contains(words), "{told}");
         }
         (planned, _) => panic!("{planned:?}"),
@@ -409,7 +410,7 @@ async fn the_journal_records_the_stop_order() {
         let now = clock();
         let mut model = ran.cluster.model(now);
         model.remembered = Some(record);
-        runbook::plan(&Action::StartCluster, &model, now).unwrap()
+        planning::plan(&Action::StartCluster, &model, now).unwrap()
     };
     let same_stop = |plan: &Plan| {
         let mut checks = plan.preflight.iter();

@@ -3,6 +3,7 @@
 use crate::cluster::Cluster;
 use crate::cluster::policies::rule;
 use crate::effects::take_effect;
+use crate::planning;
 use proptest::prelude::*;
 use rmqtop::action::Action;
 use rmqtop::invocation::Change;
@@ -11,7 +12,6 @@ use rmqtop::model::broker::{QueuePage, QueueType};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::policy::PolicyRule;
 use rmqtop::model::text::Shown;
-use rmqtop::runbook;
 
 const PATTERNS: [&str; 4] = ["^", "^a", "^ab", "^b"];
 const DEFINITIONS: [&str; 3] = [
@@ -71,7 +71,7 @@ fn in_force(cluster: &Cluster) -> Vec<(String, Option<Shown>, Option<Shown>)> {
 
 fn told(cluster: &Cluster, action: &Action) -> Vec<String> {
     let now = Moment::ORIGIN;
-    let plan = runbook::plan(action, &cluster.surveyed(now), now).unwrap();
+    let plan = planning::plan(action, &cluster.surveyed(now), now).unwrap();
     plan.blast_radius
 }
 

@@ -1,7 +1,7 @@
 //! The output of a command is reported while it runs, line by line, and only once.
 
 use crate::doubles::{Act, World, restart};
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use std::time::Duration;
 
 #[tokio::test(start_paused = true)]

@@ -3,20 +3,20 @@
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Act, Reply, World, act};
+use crate::planning;
 use crate::rotation::{done, plan, told};
 use rmqtop::action::{Action, RestartManner, ServerManner};
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
 use rmqtop::findings::what_if::what_if;
 use rmqtop::findings::{self, Severity};
 use rmqtop::invocation::Change;
 use rmqtop::model::Model;
-use rmqtop::model::balancer::{ServerRow, ServerStatus};
+use rmqtop::model::haproxy_stats::{ServerRow, ServerStatus};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::{Payload, SourceKind};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
-use rmqtop::runbook;
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::{RunEventKind, RunOutcome};
 use rstest::rstest;
 
 const NOW: Moment = Moment::ORIGIN;
@@ -80,7 +80,7 @@ fn the_port_decides_whatever_the_name(
         .listeners
         .retain(|name, _| (0..listed).any(|at| node(at) == *name));
     assert_eq!(
-        commanded(&runbook::plan(&leave(), &model, NOW).unwrap()),
+        commanded(&planning::plan(&leave(), &model, NOW).unwrap()),
         expected
     );
 }
@@ -92,7 +92,7 @@ fn a_listener_on_another_address_of_the_host_is_another_service() {
         listener.bound = (listener.port == 1883).then(|| [127, 0, 0, 1].into());
     }
     assert_eq!(
-        commanded(&runbook::plan(&leave(), &model, NOW).unwrap()),
+        commanded(&planning::plan(&leave(), &model, NOW).unwrap()),
         [AMQP]
     );
 }
@@ -100,7 +100,7 @@ fn a_listener_on_another_address_of_the_host_is_another_service() {
 #[test]
 fn a_proxy_without_addresses_is_named_and_left_alone() {
     let model = edited(&proxy_to(1883), |servers| servers[2].address = None);
-    let plan = runbook::plan(&leave(), &model, NOW).unwrap();
+    let plan = planning::plan(&leave(), &model, NOW).unwrap();
     assert_eq!(commanded(&plan), [AMQP]);
     let words = plan.blast_radius.join("\n");
     assert!(
@@ -180,7 +180,7 @@ fn lb_server_acts_on_names(
         shut_after: None,
         manner: ServerManner::Runtime,
     };
-    let plan = runbook::plan(&action, &model, NOW).unwrap();
+    let plan = planning::plan(&action, &model, NOW).unwrap();
     assert_eq!(commanded(&plan), expected);
     assert_eq!(
         plan.blast_radius

@@ -5,9 +5,9 @@ use crate::cluster::Cluster;
 use crate::doubles::{
     Act, Outlines, Ran, Reply, World, act, confirmed, execute, faulted, overtaken, resume,
 };
+use crate::planning;
 use insta::assert_snapshot;
 use rmqtop::action::{Action, Harm, Selection};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::guard::needs;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::message::Start;
@@ -15,8 +15,9 @@ use rmqtop::model::moment::Moment;
 use rmqtop::model::name::{QueueName, VhostName};
 use rmqtop::model::observation::Payload;
 use rmqtop::model::queue::Condition;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::Plan;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 
 fn purge(queue: &str) -> Action {
@@ -47,7 +48,7 @@ fn with_queues() -> Cluster {
 
 fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(action, &cluster.model(now), now)
+    planning::plan(action, &cluster.model(now), now)
 }
 
 #[test]
@@ -132,7 +133,7 @@ fn with_arguments(cluster: &Cluster, action: &Action, arguments: &str) -> Result
         }
         model.apply(seen);
     }
-    runbook::plan(action, &model, now)
+    planning::plan(action, &model, now)
 }
 
 #[test]

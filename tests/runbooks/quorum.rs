@@ -2,13 +2,13 @@
 //! counting and shares no code with the planner.
 
 use crate::cluster::{Cluster, Life, Queue, node};
+use crate::planning;
 use proptest::prelude::*;
 use rmqtop::action::{Action, StopManner};
 use rmqtop::model::broker::{NodeType, QueueType};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::NodeName;
 use rmqtop::model::observation::SourceKind;
-use rmqtop::runbook;
 
 fn life() -> impl Strategy<Value = Life> {
     prop_oneof![
@@ -151,7 +151,7 @@ proptest! {
         let now = Moment::ORIGIN;
         let model = cluster.model(now);
         let action = Action::RestartApp { node: node(target) };
-        let planned = runbook::plan(&action, &model, now);
+        let planned = planning::plan(&action, &model, now);
         let stops = cluster.lives[target] == Life::Running;
         if let Ok(plan) = &planned {
             prop_assert!(stops || cluster.lives[target] == Life::AppStopped);
@@ -179,7 +179,7 @@ proptest! {
     ) {
         let now = Moment::ORIGIN;
         let action = action(node(target));
-        let Ok(plan) = runbook::plan(&action, &cluster.model(now), now) else {
+        let Ok(plan) = planning::plan(&action, &cluster.model(now), now) else {
             return Ok(());
         };
         for step in &plan.steps {

@@ -3,14 +3,15 @@
 
 use crate::cluster::{Cluster, host, node};
 use crate::doubles::{Act, Outlines, Reply, World, act, resume};
+use crate::planning;
 use rmqtop::action::{Action, RestartManner};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::model::Model;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::inventory::{Access, Keepalived};
 use rmqtop::model::moment::Moment;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::Plan;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use std::time::Duration;
 
 fn reboots(only: &[usize]) -> Action {
@@ -28,7 +29,7 @@ fn cluster() -> Cluster {
 }
 
 fn plan_on(model: &Model, only: &[usize]) -> Result<Plan, Refusal> {
-    runbook::plan(&reboots(only), model, Moment::ORIGIN)
+    planning::plan(&reboots(only), model, Moment::ORIGIN)
 }
 
 fn plan(cluster: &Cluster, only: &[usize]) -> Result<Plan, Refusal> {

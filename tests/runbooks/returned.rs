@@ -4,12 +4,13 @@
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, World, act, commands, faulted, overtaken, twice};
+use crate::planning;
 use rmqtop::action::{Action, Harm, StopManner};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::model::broker::NodeType;
 use rmqtop::model::moment::Moment;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
+use rmqtop::runbook::plan::{Plan, Verdict};
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 
 fn rejoin() -> Action {
@@ -66,7 +67,7 @@ fn with_another_cookie() -> Cluster {
 }
 
 fn planned(action: &Action, cluster: &Cluster) -> Result<Plan, Refusal> {
-    runbook::plan(action, &cluster.model(Moment::ORIGIN), Moment::ORIGIN)
+    planning::plan(action, &cluster.model(Moment::ORIGIN), Moment::ORIGIN)
 }
 
 fn ids(plan: &Plan) -> Vec<&str> {
@@ -173,7 +174,11 @@ async fn each_runbook_handles_success_faults_and_cluster_changes(
 }
 
 fn refused(action: &Action, cluster: &Cluster) -> String {
-    planned(action, cluster).unwrap_err().instead.unwrap()
+    planned(action, cluster)
+        .unwrap_err()
+        .advice()
+        .unwrap()
+        .to_owned()
 }
 
 #[test]

@@ -4,15 +4,16 @@
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Act, Outlines, Ran, Reply, World, act, clock, resume, returned_servers};
 use crate::effects::take_effect;
+use crate::planning;
 use rmqtop::action::{Action, RestartManner};
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use rmqtop::guard::needs;
 use rmqtop::invocation::Change;
 use rmqtop::invocation::haproxy::SetServer;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::moment::Moment;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::Plan;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
 use rstest::rstest;
 use std::fs;
 use std::time::Duration;
@@ -26,7 +27,7 @@ fn rolling(only: &[usize]) -> Action {
 
 fn plan(only: &[usize], cluster: &Cluster) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(&rolling(only), &cluster.model(now), now)
+    planning::plan(&rolling(only), &cluster.model(now), now)
 }
 
 /// Queues of every kind, with leaders that are already balanced.
@@ -471,7 +472,7 @@ fn an_unsafe_name_is_never_sent_to_haproxy() {
             entry.socket = Some("/run/x,exec:reboot".to_owned());
         }
     }
-    let plan = runbook::plan(&rolling(&[2]), &model, now).unwrap();
+    let plan = planning::plan(&rolling(&[2]), &model, now).unwrap();
     let is_told =
         |change: &Option<Change>| matches!(change, Some(Change::Haproxy(SetServer { .. })));
     assert!(!plan.steps.iter().any(|step| is_told(&step.change)));

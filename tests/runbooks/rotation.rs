@@ -3,14 +3,14 @@
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Act, Ran, Reply, World, act, commands};
+use crate::planning;
 use rmqtop::action::{Action, RestartManner};
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::remembered::taken_out;
 use rmqtop::invocation::Change;
 use rmqtop::model::broker::NodeType;
 use rmqtop::model::moment::Moment;
-use rmqtop::runbook;
 use rmqtop::runbook::plan::{Plan, Step};
+use rmqtop::runs::event::RunOutcome;
 use rstest::rstest;
 
 fn leave() -> Action {
@@ -38,7 +38,7 @@ fn join() -> Action {
 
 pub(crate) fn plan(action: &Action, cluster: &Cluster) -> Plan {
     let now = Moment::ORIGIN;
-    runbook::plan(action, &cluster.model(now), now).unwrap()
+    planning::plan(action, &cluster.model(now), now).unwrap()
 }
 
 pub(crate) async fn done(action: &Action, cluster: &Cluster) -> Ran {
@@ -339,7 +339,7 @@ fn a_haproxy_that_accepts_no_commands_gets_none(#[case] action: Action, #[case] 
     let mut model = cluster.model(now);
     let why = "its level is user, not admin".to_owned();
     model.socket_faults.insert(host(1), why.clone());
-    let plan = runbook::plan(&action, &model, now).unwrap();
+    let plan = planning::plan(&action, &model, now).unwrap();
     let is_told = |step: &Step| matches!(step.change, Some(Change::Haproxy(_)));
     let mut told = plan.steps.iter().filter(|step| is_told(step));
     assert!(told.all(|step| step.host == host(0)));

@@ -1,14 +1,14 @@
 //! HAProxy and keepalived that were started by hand, or have no service, get no command.
 
 use crate::cluster::{Cluster, host};
+use crate::planning;
 use rmqtop::action::{Action, RestartManner, ServiceOrder};
 use rmqtop::model::Model;
-use rmqtop::model::front::Front;
-use rmqtop::model::host::UnitState;
+use rmqtop::model::haproxy_state::Front;
 use rmqtop::model::moment::Moment;
+use rmqtop::model::services::UnitState;
 use rmqtop::model::vip::takeover::Failing;
 use rmqtop::model::vrrp::Daemon;
-use rmqtop::runbook;
 use rstest::rstest;
 
 const NOW: Moment = Moment::ORIGIN;
@@ -35,9 +35,9 @@ fn service(on: usize, program: Front, order: ServiceOrder) -> Action {
 }
 
 fn assert_refused(action: &Action, model: &Model, words: &str) {
-    let refusal = runbook::plan(action, model, NOW).unwrap_err();
+    let refusal = planning::plan(action, model, NOW).unwrap_err();
     assert!(refusal.reason.starts_with(words), "{refusal:?}");
-    assert!(refusal.instead.unwrap().starts_with("do it by hand"));
+    assert!(refusal.advice().unwrap().starts_with("do it by hand"));
 }
 
 #[rstest]
@@ -59,7 +59,7 @@ fn a_program_started_by_hand_gets_no_order(
             assert_refused(&service(0, program, order), &model, &words);
         }
     }
-    runbook::plan(&service(1, program, ServiceOrder::Start), &model, NOW).unwrap();
+    planning::plan(&service(1, program, ServiceOrder::Start), &model, NOW).unwrap();
 }
 
 #[test]
@@ -81,5 +81,5 @@ fn runbooks_that_stop_keepalived_are_refused_too() {
         assert_refused(&action, &model, "keepalived runs on rabbit-node1 outside");
     }
     // Cutting the host off needs no service.
-    runbook::plan(&drill(Failing::Host), &model, NOW).unwrap();
+    planning::plan(&drill(Failing::Host), &model, NOW).unwrap();
 }

@@ -2,6 +2,7 @@
 
 use crate::cluster::policies::rule;
 use crate::cluster::{Cluster, host, node};
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::model::Model;
 use rmqtop::model::moment::Moment;
@@ -9,7 +10,7 @@ use rmqtop::model::name::VhostName;
 use rmqtop::model::observation::{Observation, SourceId, SourceKind};
 use rmqtop::model::source::Payload;
 use rmqtop::model::source::settings::SettingsReport;
-use rmqtop::runbook::{self, plan::Verdict};
+use rmqtop::runbook::plan::Verdict;
 use rstest::rstest;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -54,7 +55,7 @@ fn model(version: &str, conf: &str, extensions: &Value) -> Model {
 }
 
 fn check(action: &Action, model: &Model, id: &str) -> (Verdict, String) {
-    let all = runbook::plan(action, model, NOW).map_or_else(|it| it.preflight, |it| it.preflight);
+    let all = planning::plan(action, model, NOW).map_or_else(|it| it.preflight, |it| it.preflight);
     let check = all.iter().find(|it| it.id == id).unwrap();
     (check.verdict, check.evidence.join("\n"))
 }

@@ -1,13 +1,14 @@
 //! Which hosts and nodes `vip-drill` has to consider.
 
 use crate::cluster::{Cluster, host};
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::model::Model;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::ServiceName;
 use rmqtop::model::vip::takeover::Failing;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::Plan;
+use rmqtop::runbook::refusal::Refusal;
 
 fn model() -> Model {
     let mut model = Cluster::healthy().model(Moment::ORIGIN);
@@ -16,7 +17,7 @@ fn model() -> Model {
 }
 
 fn plan(model: &Model, mode: Failing) -> Result<Plan, Refusal> {
-    runbook::plan(&Action::VipDrill { mode }, model, Moment::ORIGIN)
+    planning::plan(&Action::VipDrill { mode }, model, Moment::ORIGIN)
 }
 
 #[test]

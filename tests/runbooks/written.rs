@@ -1,6 +1,7 @@
 //! What runbooks write to haproxy.cfg and keepalived.conf for a given rmqtop configuration.
 
 use crate::cluster::{Cluster, host, node};
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::invocation::files::FileVerb;
 use rmqtop::invocation::{Change, ServiceVerb};
@@ -16,8 +17,7 @@ use rmqtop::model::source::config_files::{
     ConfigFile, ConfigKind, Content, OTHER_PASSWORD, PASSWORD,
 };
 use rmqtop::model::text::Shown;
-use rmqtop::runbook;
-use rmqtop::runbook::plan::Refusal;
+use rmqtop::runbook::refusal::Refusal;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -89,7 +89,7 @@ pub(crate) fn written(action: &Action, model: &Model) -> Result<Vec<String>, Ref
 
 /// What `action` writes into each file.
 fn edits(action: &Action, model: &Model) -> Result<Vec<Vec<String>>, Refusal> {
-    let plan = runbook::plan(action, model, Moment::ORIGIN)?;
+    let plan = planning::plan(action, model, Moment::ORIGIN)?;
     let changes = plan.steps.into_iter().filter_map(|step| step.change);
     let edits = changes.filter_map(|change| match change {
         Change::File {
@@ -153,7 +153,7 @@ fn the_stats_page_requires_the_login_that_rmqtop_uses() {
     assert_eq!(lines.iter().filter(|it| *it == login).count(), 2);
     set_page_login(&mut model, None);
     let refusal = written(&PROXY, &model).unwrap_err();
-    assert!(refusal.instead.unwrap().contains("stats_username"));
+    assert!(refusal.advice().unwrap().contains("stats_username"));
     let page = "listen page\n    bind :8100\n    stats enable".to_owned();
     holds(&mut model, &[page.clone(), page]);
     assert!(written(&PROXY, &model).is_ok(), "the page is not new");
@@ -173,7 +173,7 @@ fn an_haproxy_without_our_ports_is_reloaded_and_never_stopped() {
         });
     }
     assert_eq!(model.haproxy_runs(&host(0), Moment::ORIGIN), Some(false));
-    let plan = runbook::plan(&PROXY, &model, Moment::ORIGIN).unwrap();
+    let plan = planning::plan(&PROXY, &model, Moment::ORIGIN).unwrap();
     let verbs = plan.steps.iter().filter_map(|step| match step.change {
         Some(Change::Service { verb, .. }) => Some(verb),
         _ => None,
@@ -192,7 +192,7 @@ fn an_outdated_stats_password_is_replaced() {
     holds(&mut model, &files);
     assert_eq!(written(&PROXY, &model).unwrap(), [""; 0]);
     holds(&mut model, &outdated(&files));
-    let plan = runbook::plan(&PROXY, &model, Moment::ORIGIN).unwrap();
+    let plan = planning::plan(&PROXY, &model, Moment::ORIGIN).unwrap();
     let said = plan.preflight.iter().flat_map(|check| &check.evidence);
     let said: Vec<&str> = said.map(|line| line.trim()).collect();
     for line in [
@@ -220,7 +220,7 @@ fn adding_a_vrrp_password_to_a_running_pair_is_refused() {
     let refusal = written(&deploy, &model(blueprint)).unwrap_err();
     let words = "a VRRP password is added: until every host has it, several would hold the VIP";
     assert_eq!(refusal.reason, words);
-    let instead = refusal.instead.unwrap();
+    let instead = refusal.advice().unwrap();
     assert_eq!(instead, "stop keepalived on rabbit-node2 first");
 }
 

@@ -9,7 +9,6 @@ mod reports;
 
 use rmqtop::model::Model;
 use rmqtop::model::broker::{MetadataStoreReport, ObjectTotals, QueueFacts, QueueRow, QueueType};
-use rmqtop::model::host::PortKind;
 use rmqtop::model::inventory::{
     Access, AmqpEntry, BalancerEntry, BlueprintEntry, HostEntry, Inventory, Keepalived,
     ServiceNames, Thresholds,
@@ -21,6 +20,7 @@ use rmqtop::model::observation::{
 };
 use rmqtop::model::policy::PolicyRule;
 use rmqtop::model::queue::report::QueueReport;
+use rmqtop::model::services::PortKind;
 use rmqtop::model::subject::Subject;
 use serde_json::json;
 use std::collections::BTreeMap;

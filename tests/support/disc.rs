@@ -2,9 +2,9 @@
 //! boot.
 
 use super::{Cluster, Life, address, node};
-use rmqtop::model::data::{DEFAULT_BASE, DataReport, DataState};
-use rmqtop::model::host::{Met, NameReport, PortKind, PortTried};
+use rmqtop::model::data_directory::{DEFAULT_BASE, DataReport, DataState};
 use rmqtop::model::name::DataPath;
+use rmqtop::model::services::{Met, NameReport, PortKind, PortTried};
 use rmqtop::model::source::cookie::{CookieDigest, CookieReport};
 use rmqtop::model::source::machine::MachineReport;
 use rmqtop::model::text::Shown;

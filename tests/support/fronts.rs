@@ -1,8 +1,8 @@
 //! Variations of HAProxy's configuration: a second backend, and addresses in another network.
 
 use super::{Cluster, address, host, node};
-use rmqtop::model::balancer::{Backend, ServerRow, ServerStatus};
 use rmqtop::model::broker::Listener;
+use rmqtop::model::haproxy_stats::{Backend, ServerRow, ServerStatus};
 use rmqtop::model::name::{HaproxyName, HostName};
 use rmqtop::model::text::Shown;
 use std::collections::BTreeSet;

@@ -4,14 +4,19 @@
 use super::cluster::{host, node};
 use rmqtop::action::Action;
 use rmqtop::app::effect::Effect;
-use rmqtop::app::msg::Ticket;
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
-use rmqtop::executor::record::{Kept, RunRecord, Writer};
+use rmqtop::app::msg::{Msg, Planned, Ticket};
 use rmqtop::invocation::{Change, CtlVerb};
 use rmqtop::model::name::RunId;
 use rmqtop::model::node::NodeState;
-use rmqtop::runbook::plan::{Plan, Preflight, Refusal, Step, Verdict};
+use rmqtop::runbook::fence::Attestation;
+use rmqtop::runbook::plan::{Plan, Preflight, Step, Verdict};
 use rmqtop::runbook::question::Question;
+use rmqtop::runbook::refusal::Refusal;
+use rmqtop::runbook::remainder::Remainder;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
+use rmqtop::runs::offer::{Origin, PlanOffer, PlanRequest, Resumption};
+use rmqtop::runs::record::{Kept, Review, RunRecord, Writer};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The plan request of the console.
@@ -24,11 +29,46 @@ pub(crate) struct Asked {
 /// The only plan request among `effects`.
 pub(crate) fn asked(effects: &[Effect]) -> Asked {
     for effect in effects {
-        if let Effect::Plan { ticket, .. } = effect {
+        if let Effect::Plan {
+            ticket, attested, ..
+        } = effect
+            && *attested == Attestation::default()
+        {
             return Asked { ticket: *ticket };
         }
     }
     panic!("nothing was asked: {effects:?}")
+}
+
+/// The offer of `plan`, as the engine makes it for a request without attestations.
+pub(crate) fn offer(plan: Plan) -> PlanOffer {
+    let request = PlanRequest {
+        action: plan.action.clone(),
+        attested: Attestation::default(),
+        input: None,
+    };
+    PlanOffer::new(plan.into(), Origin::Request(Arc::new(request)))
+}
+
+/// The engine's answer to a request for a plan.
+pub(crate) fn answered(ticket: Ticket, answer: Result<Plan, Refusal>) -> Msg {
+    let answer = Box::new(answer.map(offer));
+    Msg::Planned(Planned { ticket, answer })
+}
+
+/// The engine's answer to a request for the rest of a run.
+pub(crate) fn reviewed(ticket: Ticket, review: Review) -> Msg {
+    let rest = Resumption {
+        journal: review.record.clone(),
+        review,
+        first: 0,
+        basis: Vec::new(),
+        remainder: Remainder::default(),
+        outlook: None,
+        new_losses: Vec::new(),
+    };
+    let answer = Box::new(Ok(rest.into()));
+    Msg::Planned(Planned { ticket, answer })
 }
 
 /// The only review request among `effects`.
@@ -143,7 +183,7 @@ pub(crate) fn refusal() -> Refusal {
         action: "restart-app rabbit@rabbit-node3".to_owned(),
         reason: "stopping rabbit@rabbit-node3 would lose the quorum of 3 queues: orders.paid, orders.new and orders.failed".to_owned(),
         preflight,
-        instead: Some("Start rabbit@rabbit-node2 first: rmqtop run start-app rabbit@rabbit-node2".to_owned()),
+        instead: Some("Start rabbit@rabbit-node2 first: rmqtop run start-app rabbit@rabbit-node2".into()),
         may_pass: false,
     }
 }

@@ -3,18 +3,18 @@
 
 use super::{Cluster, Life, Queue, VIP, address, node};
 use rmqtop::model::alarm::{Alarm, Resource};
-use rmqtop::model::balancer::{
-    Backend, BalancerReport, Frontend, ServerRow, ServerStatus, StatsVia,
-};
 use rmqtop::model::broker::{
     BrokerReport, Holdings, MessageTotals, MetadataStore, NodeRow, NodeStats, NodeStatus, NodeType,
     ObjectTotals, QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType, Version, ViewScope,
 };
-use rmqtop::model::host::{
-    AddressReport, AddressVia, Dad, Exit, HostAddress, ServiceLife, ServiceReport, UnitState,
+use rmqtop::model::haproxy_stats::{
+    Backend, BalancerReport, Frontend, ServerRow, ServerStatus, StatsVia,
 };
 use rmqtop::model::impact::{QuorumMember, QuorumVerdict};
 use rmqtop::model::name::{QueueName, VhostName};
+use rmqtop::model::services::{
+    AddressReport, AddressVia, Dad, Exit, HostAddress, ServiceLife, ServiceReport, UnitState,
+};
 use rmqtop::model::shutdown::{DataDirectory, NodeFiles, Patience};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vrrp::{Daemon, Link, VrrpConfig, VrrpInstance, VrrpReport};

@@ -4,13 +4,13 @@
 
 use super::cluster::{Cluster, Life, host};
 use rmqtop::model::Model;
-use rmqtop::model::balancer::BalancerReport;
 use rmqtop::model::broker::{BrokerReport, MetadataStoreReport, ObjectTotals};
-use rmqtop::model::host::{AddressReport, ServiceReport};
+use rmqtop::model::haproxy_stats::BalancerReport;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use rmqtop::model::services::{AddressReport, ServiceReport};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::vrrp::{Daemon, VrrpReport};
 use std::time::Duration;

@@ -6,15 +6,17 @@ use crokey::KeyCombination;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use rmqtop::app::effect::Effect;
+use rmqtop::app::effect::Recheck;
+use rmqtop::app::msg::Planned;
 use rmqtop::app::msg::{Msg, Stroke};
 use rmqtop::app::{App, Setup};
-use rmqtop::executor::event::RunEvent;
-use rmqtop::executor::record::{Kept, Look, RunNews, RunRecord};
 use rmqtop::guard::{Mode, ReadOnly};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::RunId;
 use rmqtop::model::observation::Observation;
 use rmqtop::model::subject::Subject;
+use rmqtop::runs::event::RunEvent;
+use rmqtop::runs::record::{Kept, Look, RunNews, RunRecord};
 use rmqtop::tui::input;
 use rmqtop::view::glyphs::Charset;
 use rmqtop::view::pane::panes;
@@ -92,9 +94,18 @@ impl Stage {
         self
     }
 
-    /// Sends `msg` to the app. If that requests a run, reports the run as started.
+    /// Sends `msg` to the app. If that requests a run, reports the run as started. A confirmed plan still holds
+    /// when it is checked again.
     pub(crate) fn update(&mut self, msg: Msg) -> Vec<Effect> {
-        let effects = self.app.update(msg, self.now);
+        let mut effects = self.app.update(msg, self.now);
+        let is_recheck = |effect: &Effect| matches!(effect, Effect::Recheck(_));
+        if let Some(place) = effects.iter().position(is_recheck)
+            && let Effect::Recheck(Recheck { ticket, offer }) = effects.remove(place)
+        {
+            let answer = Box::new(Ok((*offer).clone()));
+            let holds = Msg::Rechecked(Planned { ticket, answer });
+            effects.extend(self.app.update(holds, self.now));
+        }
         for effect in &effects {
             let record = if let Effect::Execute { plan, .. } = effect {
                 let id = RunId("20261122-140231-7f3a".to_owned());

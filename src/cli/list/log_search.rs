@@ -60,7 +60,7 @@ fn local(at: Timestamp) -> String {
 impl LogSearch<'_> {
     pub(super) async fn run(&self) -> anyhow::Result<u8> {
         let cluster = &self.engine.cluster;
-        // The last entries are always searched: they may be older than a day, and an older probe has no others.
+        // The last entries are always searched: they may be older than a day.
         let latest = self.engine.survey(|kind| kind == SourceKind::Logs);
         let searches: Vec<_> = cluster
             .inventory
@@ -226,7 +226,7 @@ pub(super) fn say_extent(model: &Model, out: &Out) {
     if let Some(window) = out.window() {
         say(format_args!(
             "rmqtop: entries {}",
-            window.describe(&clock::now().wall.to_zoned(TimeZone::system()))
+            window.describe(&clock::now().wall.to_zoned_datetime(TimeZone::system()))
         ));
     }
     if let Some(first) = model

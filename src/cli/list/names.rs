@@ -2,7 +2,7 @@
 
 use super::{ListArgs, ListCommand, Printed};
 use crate::model::observation::SourceKind;
-use crate::model::resource::ALL_RESOURCES;
+use crate::model::resource::RESOURCES;
 
 /// The lists that have a subcommand of their own, each with the source of its rows.
 const OWN: [(&str, SourceKind); 7] = [
@@ -45,7 +45,7 @@ pub(in crate::cli) fn list_names() -> impl Iterator<Item = &'static str> {
         "haproxy",
         "vip",
     ];
-    let resources = ALL_RESOURCES.iter().map(|spec| spec.name);
+    let resources = RESOURCES.iter().map(|spec| spec.name);
     OWN.map(|(name, _)| name)
         .into_iter()
         .chain(OTHERS)

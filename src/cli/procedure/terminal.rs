@@ -11,7 +11,6 @@ use crate::cli::resume::{ResumeArgs, show};
 use crate::cli::run::{Format, say_how_to_resume};
 use crate::cli::{Options, mode, outcome, plan, runs};
 use crate::engine::run::RunHandle;
-use crate::executor::event::RunOutcome;
 use crate::executor::journal;
 use crate::executor::lock::LockError;
 use crate::executor::state::StateDir;
@@ -20,8 +19,9 @@ use crate::model::name::RunId;
 use crate::model::procedure::Task;
 use crate::model::text::Shown;
 use crate::runbook::loss::Consent;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::side_effects::is_refused_for_loss;
+use crate::runs::event::RunOutcome;
 use crate::runs::offer::PlanOffer;
 use crate::runs::procedure::dialogue::{Outline, Reply, Request};
 use crate::runs::procedure::report::UNCHECKED;
@@ -332,7 +332,7 @@ impl Terminal<'_> {
     }
 
     /// Plans `action`, and prints a refusal. If that is for a loss, the operator may have it planned with the loss accepted.
-    async fn offer(&self, action: &Action) -> anyhow::Result<Result<PlanOffer, Refused>> {
+    async fn offer(&self, action: &Action) -> anyhow::Result<Result<PlanOffer, Refusal>> {
         let engine = &self.site.engine;
         let mut consent = Consent::Withheld;
         loop {

@@ -12,6 +12,7 @@ use crate::model::name::RunId;
 use crate::model::observation::SourceKind;
 use crate::model::source::Pace;
 use crate::model::subject::Subject;
+use crate::runbook::fence::Attestation;
 use crate::runbook::plan::Plan;
 use crate::runs::offer::PlanOffer;
 use crate::runs::procedure::dialogue::Order;
@@ -49,13 +50,8 @@ pub enum Effect {
         ticket: Ticket,
         /// The action that the operator asked for.
         action: Action,
-    },
-    /// Like `Plan`, if the operator accepts the loss of the messages that the plan will name.
-    PlanAcceptingLoss {
-        /// Returned with the answer.
-        ticket: Ticket,
-        /// The action that the operator asked for.
-        action: Action,
+        /// Whether the operator accepts a loss, or attests that the lost hosts stay off.
+        attested: Attestation,
     },
     /// Run a plan that was shown completely and confirmed; answered by `Msg::Begun`. The plan is
     /// passed by value, so that exactly the plan that was read is run.
@@ -65,7 +61,7 @@ pub enum Effect {
         /// What the operator typed to confirm it; `guard` checks it again.
         confirmation: Confirmation,
     },
-    /// Re-read the cluster to see what remains of an interrupted run; answered by `Msg::Reviewed`.
+    /// Re-read the cluster to see what remains of an interrupted run; answered by `Msg::Planned`.
     Review {
         /// Returned with the answer.
         ticket: Ticket,
@@ -89,13 +85,6 @@ pub enum Effect {
         /// Which run.
         run: RunId,
     },
-    /// Like `Plan`, if the operator attests that the lost hosts stay off.
-    PlanFenced {
-        /// Returned with the answer.
-        ticket: Ticket,
-        /// The action that the operator asked for.
-        action: Action,
-    },
     /// Plan again what was just confirmed; answered by `Msg::Rechecked`.
     Recheck(Recheck),
     /// Read the samples of a long chart; answered by `Msg::Sampled`.
@@ -103,17 +92,14 @@ pub enum Effect {
     /// Poll the state of the members and load balancers now, but no list.
     PollMembers,
     /// Outline, start or steer a team's procedure; answered by `Msg::Procedure`.
-    Procedure(ProcedureOrder),
+    Procedure(Order),
 }
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProcedureOrder(pub(crate) Order);
 
 /// A request to plan a confirmed offer again.
 #[derive(Debug, Clone)]
 pub struct Recheck {
-    pub(crate) ticket: Ticket,
-    pub(crate) offer: Arc<PlanOffer>,
+    pub ticket: Ticket,
+    pub offer: Arc<PlanOffer>,
 }
 
 impl PartialEq for Recheck {
@@ -139,10 +125,6 @@ pub enum Leaving {
 }
 
 impl Effect {
-    pub(crate) const fn procedure(order: Order) -> Self {
-        Self::Procedure(ProcedureOrder(order))
-    }
-
     /// Whether monitor mode allows this effect: it neither changes anything nor leads to a change.
     pub fn is_harmless(&self) -> bool {
         match self {
@@ -159,10 +141,8 @@ impl Effect {
             | Self::Save(_)
             | Self::Keep(_)
             | Self::Suspend => true,
-            Self::Procedure(order) => matches!(order.0, Order::Outline { .. } | Order::Review(_)),
+            Self::Procedure(order) => matches!(order, Order::Outline { .. } | Order::Review(_)),
             Self::Plan { .. }
-            | Self::PlanAcceptingLoss { .. }
-            | Self::PlanFenced { .. }
             | Self::Recheck(_)
             | Self::Execute { .. }
             | Self::Review { .. }

@@ -3,7 +3,7 @@
 
 use super::past;
 use crate::model::Model;
-use crate::model::balancer::{ServerRow, ServerStatus};
+use crate::model::haproxy_stats::{ServerRow, ServerStatus};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::span;

@@ -8,7 +8,7 @@ use crate::findings::what_if::{Effect, what_if};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::NodeState;
-use crate::model::reach::{Reach, Without};
+use crate::model::reachability::{Reach, Without};
 use crate::model::redundancy::Redundancy;
 use crate::model::subject::Subject;
 use crate::model::words::count;

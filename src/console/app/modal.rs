@@ -16,17 +16,18 @@ use super::App;
 use super::availability::Availability;
 use super::command::{Command, Group, Motion};
 use super::effect::{Effect, Leaving};
-use super::field::Edit;
 use super::keymap::Keymap;
 use super::msg::{Fit, KeyPress, Stroke, Ticket};
 use super::notice::Tone;
+use super::text_field::Edit;
 use crate::action::Action;
 use crate::guard::Confirmation;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::subject::Subject;
 use crate::runbook::loss::Consent;
-use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::plan::Plan;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::spec::RunbookSpec;
 use columns::ColumnMenu;
 use confirm::{Answer, Confirm, Purpose};
@@ -61,8 +62,6 @@ pub enum Modal {
     Interrupted(RunMenu),
     /// Everything known about one thing, and the filter for its lines.
     Detail(Subject, Scroll, String),
-    /// Like `Refused`, with keys for the runbooks that its advice names.
-    Advised(Box<refusal::AdvisedRefusal>, Scroll),
     /// A team's procedure.
     Procedure(Box<procedure::ProcedureDialog>),
 }
@@ -199,7 +198,6 @@ impl App {
             }
             Modal::Help(scroll)
             | Modal::Refused(_, scroll)
-            | Modal::Advised(_, scroll)
             | Modal::Run(_, scroll)
             | Modal::Detail(_, scroll, _) => {
                 let command = self.keymap.in_modal(press.chord);
@@ -357,7 +355,6 @@ impl App {
             Some(
                 Modal::Help(scroll)
                 | Modal::Refused(_, scroll)
-                | Modal::Advised(_, scroll)
                 | Modal::Run(_, scroll)
                 | Modal::Detail(_, scroll, _),
             ) => scroll.0 = scroll.0.min(scroll_limit),

@@ -9,10 +9,10 @@ use crate::model::incidents::Chronicle;
 use crate::model::message::export::CopyFolder;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
-use crate::runbook::plan::{Plan, Refusal};
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runs::offer::PlanOffer;
-use crate::runs::record::{Kept, Review, RunNews, RunRecord};
+use crate::runs::procedure::dialogue::News;
+use crate::runs::record::{Kept, RunNews, RunRecord};
 use crokey::KeyCombination;
 use std::sync::Arc;
 
@@ -38,25 +38,13 @@ pub enum Msg {
     },
     /// Observations of the sources, in the order in which they arrived.
     Observed(Vec<Observation>),
-    /// The answer to `Effect::Plan`.
-    Planned {
-        /// The request that this answers.
-        ticket: Ticket,
-        /// The plan, or why it was refused.
-        answer: Box<Result<Plan, Refusal>>,
-    },
+    /// The answer to `Effect::Plan` and `Effect::Review`.
+    Planned(Planned),
     /// The answer to `Effect::Execute` and `Effect::Resume`: the run, before any of it is prepared;
     /// or the reason why it is not permitted, as text for the operator.
     Begun(Result<Box<RunRecord>, String>),
     /// News of a run on this machine.
     Runs(RunNews),
-    /// The answer to `Effect::Review`.
-    Reviewed {
-        /// The request that this answers.
-        ticket: Ticket,
-        /// The remaining steps, or why the run cannot be resumed.
-        answer: Box<Result<Review, Refusal>>,
-    },
     /// The answer to `Effect::Abandon`.
     Abandoned {
         /// The run.
@@ -83,40 +71,27 @@ pub enum Msg {
     Interrupted,
     /// A signal tells the process to end (`SIGTERM`, `SIGHUP`).
     Terminated,
-    /// Like `Planned`, with the plan's summary.
-    Proposed(Proposed),
     /// Where purged messages can be saved, if they can be fetched from here.
     CopyFolder(Option<CopyFolder>),
     /// The answer to `Effect::Recheck`.
-    Rechecked(Proposed),
-    /// The progress of the plan that is being made.
-    Awaited(Awaited),
+    Rechecked(Planned),
+    /// The sources that a plan is waiting for.
+    Awaited(Vec<SourceKind>),
     /// What happened before the console was started.
     History(Arc<Chronicle>),
     /// The answer to `Effect::Samples`.
     Sampled(Arc<Sampled>),
     /// News of the runs of other machines.
-    HostJournals(HostJournals),
+    HostJournals(Vec<Kept>),
     /// News of a team's procedures.
-    Procedure(ProcedureNews),
+    Procedure(News),
 }
-
-#[derive(Debug, Clone)]
-pub struct ProcedureNews(pub(crate) crate::runs::procedure::dialogue::News);
-
-/// Runs as the journals on the hosts show them.
-#[derive(Debug, Clone)]
-pub struct HostJournals(pub(crate) Vec<Kept>);
-
-/// The sources that a plan is waiting for.
-#[derive(Debug, Clone, Default)]
-pub struct Awaited(pub(crate) Vec<SourceKind>);
 
 /// The answer to a request for a plan.
 #[derive(Debug, Clone)]
-pub struct Proposed {
+pub struct Planned {
     pub ticket: Ticket,
-    pub answer: Box<Result<PlanOffer, Refused>>,
+    pub answer: Box<Result<PlanOffer, Refusal>>,
 }
 
 /// A key that was pressed.

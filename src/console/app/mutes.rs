@@ -63,7 +63,7 @@ impl App {
             let Some(mute) = self.mutes.iter().find(|mute| is_it(mute)) else {
                 continue;
             };
-            let until = mute.until.to_zoned(self.setup.zone.clone());
+            let until = mute.until.to_zoned_datetime(self.setup.zone.clone());
             for finding in group {
                 finding.accepted = Some(format!("muted until {}", until.strftime("%H:%M")));
                 finding.is_muted = true;

@@ -223,7 +223,7 @@ impl App {
         };
         while matches!(
             self.modals.last(),
-            Some(Modal::Confirm(_) | Modal::Refused(..) | Modal::Advised(..))
+            Some(Modal::Confirm(_) | Modal::Refused(..))
         ) {
             self.modals.pop();
         }

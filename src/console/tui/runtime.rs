@@ -1,20 +1,17 @@
 //! Owns the loop: wait for anything, apply all that is queued, draw once, and carry out effects.
 //! Decides nothing about the screen: `App::update` does.
 
-use super::{Backend, input, terminal, title};
-use crate::action::Action;
+use super::{Backend, Offered, input, terminal, title};
 use crate::app::App;
 use crate::app::changes::News;
 use crate::app::effect::{Effect, Leaving, Recheck};
 use crate::app::history::Sampled;
 use crate::app::modal::Modal;
-use crate::app::msg::Msg;
-use crate::app::msg::{Awaited, HostJournals, ProcedureNews, Proposed, Ticket};
+use crate::app::msg::{Msg, Planned, Ticket};
 use crate::clock;
-use crate::model::name::{HostName, RunId};
+use crate::model::incidents::traffic::SampleQuery;
+use crate::model::name::HostName;
 use crate::model::observation::Observation;
-use crate::runbook::fence::Attestation;
-use crate::runbook::loss::Consent;
 use crate::view::theme::Theme;
 use crate::view::{self, Drawn};
 use anyhow::{Context, bail};
@@ -150,26 +147,22 @@ where
     pub fn begin(&mut self) {
         self.backend.start();
         self.app.ask_again();
-        if let Some(history) = self.backend.history() {
-            self.app.earlier.is_searching = true;
-            self.answer(history.map(|chronicle| Msg::History(chronicle.into())));
-        }
-        if let Some(mut news) = self.backend.follow_procedures() {
-            let answers = self.answers.0.clone();
-            tokio::spawn(async move {
-                while let Some(news) = news.recv().await
-                    && answers
-                        .send(Msg::Procedure(ProcedureNews(news)))
-                        .await
-                        .is_ok()
-                {}
-            });
-        }
-        let runs = self.backend.follow();
-        self.forward(runs, Msg::Runs);
-        if let Some(runs) = self.backend.follow_hosts(self.hosts_to_ask.subscribe()) {
-            self.forward(runs, |kept| Msg::HostJournals(HostJournals(kept)));
-        }
+        self.app.earlier.is_searching = true;
+        let history = self.backend.history();
+        self.answer(history.map(|chronicle| Msg::History(chronicle.into())));
+        let mut procedures = self.backend.follow_procedures();
+        let answers = self.answers.0.clone();
+        tokio::spawn(async move {
+            while let Some(news) = procedures.recv().await {
+                if answers.send(Msg::Procedure(news)).await.is_err() {
+                    return;
+                }
+            }
+        });
+        let local_runs = self.backend.follow();
+        self.forward(local_runs, Msg::Runs);
+        let other_runs = self.backend.follow_hosts(self.hosts_to_ask.subscribe());
+        self.forward(other_runs, Msg::HostJournals);
     }
 
     fn forward<N: Send + 'static>(&self, mut stream: mpsc::Receiver<N>, msg: fn(N) -> Msg) {
@@ -272,7 +265,7 @@ where
     /// Applies a message, and the answers that are queued behind it.
     fn take(&mut self, msg: Msg) -> ControlFlow<Leaving, Redraw> {
         if let (Msg::Ticked, Some(Modal::Surveying(_))) = (&msg, self.app.modals.last()) {
-            self.apply(Msg::Awaited(Awaited(self.backend.pending())))?;
+            self.apply(Msg::Awaited(self.backend.pending()))?;
         }
         let mut redraw = Redraw::AtOnce;
         if let Msg::Observed(seen) = msg {
@@ -339,10 +332,7 @@ where
             Effect::LookAt(kinds) => self.backend.look_at(&kinds),
             Effect::LookInto(thing) => self.backend.look_into(thing.as_ref()),
             Effect::Copy(text) => self.backend.copy(&text),
-            Effect::Samples(query) => {
-                let answer = self.backend.samples(query.clone());
-                self.answer(answer.map(|answer| Msg::Sampled(Sampled { query, answer }.into())));
-            }
+            Effect::Samples(query) => self.ask_for_samples(query),
             Effect::Bell => terminal::ring(),
             Effect::Glance(cluster) => {
                 let answer = self.backend.glance(&cluster).map(Box::new);
@@ -358,19 +348,23 @@ where
                     return self.apply(Msg::Reported(Err(reason)));
                 }
             }
-            Effect::Procedure(order) => self.backend.order_procedure(order.0),
+            Effect::Procedure(order) => self.backend.order_procedure(order),
             Effect::StopRun { run } => self.backend.stop_run(&run),
-            Effect::Plan { ticket, action } => self.propose(ticket, action, Attestation::default()),
-            Effect::PlanAcceptingLoss { ticket, action } => {
-                self.propose(ticket, action, Consent::Given.into());
+            Effect::Plan {
+                ticket,
+                action,
+                attested,
+            } => {
+                let offered = self.backend.offer(action, attested);
+                self.await_offer(ticket, offered, Msg::Planned);
             }
-            Effect::PlanFenced { ticket, action } => {
-                self.propose(ticket, action, Attestation::FENCED);
+            Effect::Review { ticket, run } => {
+                let offered = self.backend.offer_rest(run);
+                self.await_offer(ticket, offered, Msg::Planned);
             }
-            Effect::Review { ticket, run } => self.review(ticket, run),
             Effect::Recheck(Recheck { ticket, offer }) => {
-                let answer = self.backend.recheck(offer).map(Box::new);
-                self.answer(answer.map(move |answer| Msg::Rechecked(Proposed { ticket, answer })));
+                let offered = self.backend.recheck(offer);
+                self.await_offer(ticket, offered, Msg::Rechecked);
             }
             Effect::Abandon { record } => {
                 let run = record.run.clone();
@@ -392,19 +386,16 @@ where
         Continue(())
     }
 
-    fn propose(&mut self, ticket: Ticket, action: Action, attested: Attestation) {
-        let answer = self.backend.offer(action, attested).map(Box::new);
-        self.answer(answer.map(move |answer| Msg::Proposed(Proposed { ticket, answer })));
+    fn ask_for_samples(&mut self, query: SampleQuery) {
+        let answer = self.backend.samples(query.clone());
+        self.answer(answer.map(|answer| Msg::Sampled(Sampled { query, answer }.into())));
     }
 
-    fn review(&mut self, ticket: Ticket, run: RunId) {
-        if let Some(answer) = self.backend.offer_rest(run.clone()) {
-            let answer = answer.map(Box::new);
-            self.answer(answer.map(move |answer| Msg::Proposed(Proposed { ticket, answer })));
-        } else {
-            let answer = self.backend.review(run).map(Box::new);
-            self.answer(answer.map(move |answer| Msg::Reviewed { ticket, answer }));
-        }
+    fn await_offer(&self, ticket: Ticket, offered: Offered, msg: fn(Planned) -> Msg) {
+        self.answer(async move {
+            let answer = Box::new(offered.await);
+            msg(Planned { ticket, answer })
+        });
     }
 
     /// Asks where purged messages can be saved once the cluster is known, and again now and then while keys are pressed.

@@ -10,11 +10,11 @@ use super::words;
 use crate::app::App;
 use crate::app::focus::Pane;
 use crate::app::list::Faults;
-use crate::app::pace::OLDEST_FRAME;
+use crate::app::refresh_rate::OLDEST_FRAME;
 use crate::findings::Severity;
 use crate::guard::Mode;
 use crate::model::format;
-use crate::model::front::BalancerState;
+use crate::model::haproxy_state::BalancerState;
 use crate::model::node::NodeState;
 use crate::model::vip::VipVerdict;
 use ratatui::buffer::Buffer;
@@ -211,7 +211,7 @@ fn session(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
         let age = format::age(scene.now.since(since));
         let style = scene.bold(Role::Warn).add_modifier(Modifier::REVERSED);
         let words = if scene.app.is_in_past() {
-            let then = since.wall.to_zoned(scene.app.setup.zone.clone());
+            let then = since.wall.to_zoned_datetime(scene.app.setup.zone.clone());
             format!(" {age} AGO · {} ", then.strftime("%H:%M:%S"))
         } else if scene.now.since(since).as_secs() < 60 {
             " PAUSED <1m ".to_owned()
@@ -343,7 +343,11 @@ fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
     } else {
         scene.at
     };
-    let wall = shown.wall.to_zoned(zone).strftime("%H:%M:%S").to_string();
+    let wall = shown
+        .wall
+        .to_zoned_datetime(zone)
+        .strftime("%H:%M:%S")
+        .to_string();
     let sources = scene.app.model.sources.values();
     let answered_at = sources.filter_map(|status| status.answered_at).max();
     let age = answered_at.map(|at| scene.now.since(at));

@@ -49,10 +49,6 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) -> Option<Drawn> {
             let rest = form::policy::offer_kept_keys(buf, body, scene);
             plan::refusal(buf, rest, scene, refusal, *scroll)
         }
-        Modal::Advised(advised, scroll) => {
-            let rest = form::policy::offer_kept_keys(buf, body, scene);
-            plan::refusal(buf, rest, scene, &advised.refusal, *scroll)
-        }
         Modal::Interrupted(menu) => interrupted::draw(buf, body, scene, menu),
         Modal::Procedure(dialog) => procedure::draw(buf, body, scene, dialog),
         Modal::Run(id, scroll) => {

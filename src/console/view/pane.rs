@@ -96,14 +96,10 @@ pub(crate) static ALL_PANES: &[&PaneSpec] = &[
     &usage::PANE,
 ];
 
-/// The panes of the first release; `panes` has the later ones too.
-pub static PANES: [&PaneSpec; 26] = *ALL_PANES.first_chunk().expect("rows are only appended");
-
 /// The panes as the screen state sees them.
 pub fn panes() -> Panes {
-    let [home, ..] = PANES;
     Panes {
-        home: &home.pane,
+        home: &overview::PANE.pane,
         all: ALL_PANES.iter().map(|spec| &spec.pane).collect(),
     }
 }

@@ -138,9 +138,6 @@ pub(crate) const THEMES: &[(&str, &str)] = &[
     ("gruvbox", include_str!("../themes/gruvbox.toml")),
 ];
 
-/// The themes of the first release.
-pub const EMBEDDED: [(&str, &str); 6] = *THEMES.first_chunk().expect("rows are only appended");
-
 /// Roles, symbols and colour depth of one session.
 #[derive(Debug, Clone)]
 pub struct Theme {
@@ -412,10 +409,10 @@ mod tests {
 
     #[test]
     fn typos_in_theme_keys_and_names_are_reported() {
-        let text = super::EMBEDDED[0].1.replace("crit =", "crti =");
+        let text = THEMES[0].1.replace("crit =", "crti =");
         let error = Theme::parse("mine", &text, Depth::TrueColor, Charset::Unicode).unwrap_err();
         assert!(error.to_string().contains("crti"), "{error}");
-        let text = super::EMBEDDED[0].1.replace("fg =", "fgg =");
+        let text = THEMES[0].1.replace("fg =", "fgg =");
         assert!(Theme::parse("mine", &text, Depth::TrueColor, Charset::Unicode).is_err());
         let error = Theme::embedded("neon", Depth::TrueColor, Charset::Unicode).unwrap_err();
         assert!(error.to_string().contains("dark, light"), "{error}");

@@ -7,15 +7,15 @@ use crate::app::changes::{Entry, Event};
 use crate::app::flags::Flag;
 use crate::findings::{Finding, Severity};
 use crate::model::Model;
-use crate::model::balancer::{ServerRow, ServerStatus};
-use crate::model::client::ConnectionRow;
-use crate::model::host::UnitState;
+use crate::model::connections::ConnectionRow;
+use crate::model::haproxy_stats::{ServerRow, ServerStatus};
 use crate::model::inventory::{HostEntry, Keepalived};
 use crate::model::log::Level;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::partition::PARTITIONED;
 use crate::model::policy::usage::Standing;
+use crate::model::services::UnitState;
 use crate::model::vip::VipVerdict;
 use crate::model::vrrp::Daemon;
 use crate::runbook::plan::Verdict;
@@ -395,7 +395,7 @@ pub fn outcome(outcome: &StepOutcome) -> Mark {
 #[cfg(test)]
 mod tests {
     use super::check;
-    use crate::model::balancer::{ServerRow, ServerStatus};
+    use crate::model::haproxy_stats::{ServerRow, ServerStatus};
 
     #[test]
     fn a_check_is_shown_as_text_followed_by_its_code() {

@@ -2,7 +2,7 @@
 
 use super::{Argv, bounded};
 use crate::model::collections::IntoTree;
-use crate::model::fate::migration::{Goal, Pause, QueueMigration};
+use crate::model::message_loss::migration::{Goal, Pause, QueueMigration};
 use crate::model::name::{NodeName, QueueName, RunId, VhostName};
 use crate::model::queue::settings::Keys;
 use crate::model::text::Shown;

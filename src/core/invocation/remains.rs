@@ -6,7 +6,7 @@ use crate::invocation::quoted;
 use crate::invocation::release::{ReleaseChange, ReleaseVerb};
 use crate::model::aim::{Aim, Rmqtop};
 use crate::model::collections::IntoTree;
-use crate::model::fate::migration::{Pause, QueueMigration};
+use crate::model::message_loss::migration::{Pause, QueueMigration};
 use crate::model::name::RunId;
 use crate::model::text::Shown;
 use std::collections::BTreeSet;

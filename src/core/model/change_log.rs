@@ -9,7 +9,7 @@ use super::applications::ApplicationName;
 use super::broker::{Policy, QueueRow};
 use super::causality::Thing;
 use super::collections::IntoTree;
-use super::front::Front;
+use super::haproxy_state::Front;
 use super::name::{HostName, NodeName, QueueName, VhostName};
 use super::policy::pattern::Pattern;
 use super::span;

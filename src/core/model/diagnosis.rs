@@ -13,12 +13,12 @@ mod obstacles;
 pub(crate) use logged::of_log;
 
 use super::Model;
+use super::boot_faults::StartFault;
 use super::inventory::HostEntry;
 use super::log::Program;
 use super::moment::Moment;
 use super::observation::SourceKind;
 use super::source::start_report::Inspection;
-use super::start::StartFault;
 use super::text::Shown;
 
 /// Why a program does not start.

@@ -6,14 +6,14 @@ mod ranking;
 pub use ranking::{Ranking, fullest_first, is_temporary};
 
 use super::Model;
-use super::balancer::{Backend, ServerRow};
 use super::broker::{NodeType, QueuePage, QueueRow, QueueType};
+use super::haproxy_stats::{Backend, ServerRow};
 use super::list::Tally;
 use super::moment::Moment;
 use super::name::{HostName, NodeName, QueueName, VhostName};
 use super::node::{NodeState, NodeView};
 use super::observation::SourceKind;
-use super::path::Placed;
+use super::server_mapping::Placed;
 use crate::model::collections::IntoTree;
 use crate::model::words::some;
 use serde::{Deserialize, Serialize};

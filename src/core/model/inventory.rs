@@ -3,7 +3,7 @@
 
 pub mod amqp_route;
 
-use super::front::Front;
+use super::haproxy_state::Front;
 use super::log::Program;
 use super::name::{HostName, NodeName, ServiceName};
 use super::thresholds::{ExchangeThresholds, QueueThresholds};

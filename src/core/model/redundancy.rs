@@ -6,7 +6,7 @@ use super::broker::{QueueRow, QueueType};
 use super::moment::Moment;
 use super::name::NodeName;
 use super::node::NodeState;
-use super::reach::{Reach, Without};
+use super::reachability::{Reach, Without};
 use super::vip::VipVerdict;
 use super::vip::takeover::{Failing, Takeover};
 use super::words::count;

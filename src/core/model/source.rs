@@ -28,23 +28,23 @@ pub use spec::{Cost, Demand, Pace, Scope, Script, SourceSpec, System};
 
 use super::alarm::Alarm;
 use super::api_object::ObjectReport;
-use super::balancer::BalancerReport;
 use super::broker::{
     ApiUser, BrokerReport, InsideReport, MessageTotals, MetadataStoreReport, NodeStatus, Policy,
     PolicyView, QueuePage,
 };
-use super::client::{ChannelPage, ConnectionPage};
-use super::data::DataReport;
+use super::connections::{ChannelPage, ConnectionPage};
+use super::data_directory::DataReport;
 use super::firewall::FirewallReport;
-use super::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
+use super::haproxy_stats::BalancerReport;
 use super::impact::QuorumVerdict;
 use super::log::LogPage;
 use super::name::VhostName;
 use super::queue::depths::Sweep;
 use super::queue::report::QueueReport;
-use super::refusals::Refused;
+use super::refused_logins::Refused;
 use super::replicas::{ReplicaFolder, ReplicaReport};
 use super::resource::ResourcePage;
+use super::services::{AddressReport, CanaryReport, NameReport, ServiceReport};
 use super::shutdown::NodeFiles;
 use super::streams::StreamReport;
 use super::sudo::Sudoer;

@@ -15,7 +15,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
     if model.inventory.accepted.is_empty() {
         return;
     }
-    let today = now.wall.to_zoned(TimeZone::UTC).date();
+    let today = now.wall.to_zoned_datetime(TimeZone::UTC).date();
     let mut reason = None;
     for finding in findings.iter_mut() {
         // A finding's consequences come directly after it.

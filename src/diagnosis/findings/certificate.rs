@@ -16,7 +16,7 @@ use crate::model::log::Program;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::SourceKind;
-use crate::model::path::port_of;
+use crate::model::server_mapping::port_of;
 use crate::model::source::admission::tls::TlsListener;
 use crate::model::words::and;
 use jiff::{SignedDuration, Timestamp};

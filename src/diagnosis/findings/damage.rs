@@ -10,7 +10,7 @@ use crate::advice;
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType};
 use crate::model::collections::IntoTree;
-use crate::model::fate::side_effects::qualified;
+use crate::model::message_loss::side_effects::qualified;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;

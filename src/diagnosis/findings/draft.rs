@@ -14,7 +14,7 @@ use crate::model::Model;
 use crate::model::causality::{Link, Thing};
 use crate::model::client_errors::ClientError;
 use crate::model::diagnosis::{Diagnosis, Repair, Startup};
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, VhostName};

@@ -8,11 +8,6 @@ use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
-/// Whether it counts, though a run could have caused it.
-pub fn may_be(finding: &super::Finding) -> bool {
-    finding.to_draft().may_be_expected()
-}
-
 impl Draft {
     pub(crate) fn may_be_expected(&self) -> bool {
         let is_of_front = matches!(

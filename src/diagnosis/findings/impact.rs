@@ -5,7 +5,7 @@ use super::stall;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
-use crate::model::reach::{Reach, Without};
+use crate::model::reachability::{Reach, Without};
 use crate::model::words::and;
 use std::collections::BTreeMap;
 

@@ -198,7 +198,7 @@ fn observed(model: &Model, finding: &Draft, now: Moment) -> Vec<EarlierChange> {
 
 fn clock(model: &Model, at: Timestamp) -> String {
     let zone = model.zone.clone().unwrap_or(TimeZone::UTC);
-    at.to_zoned(zone).strftime("%T").to_string()
+    at.to_zoned_datetime(zone).strftime("%T").to_string()
 }
 
 fn describe(model: &Model, finding: &Draft, change: &Change) -> EarlierChange {

@@ -7,7 +7,7 @@ use crate::advice;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::broker::QueueRow;
-use crate::model::fate::migration::{Marker, is_auxiliary};
+use crate::model::message_loss::migration::{Marker, is_auxiliary};
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
 use crate::model::observation::SourceKind;

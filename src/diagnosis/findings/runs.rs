@@ -10,7 +10,7 @@ use crate::model::aim::Rmqtop;
 use crate::model::alarm::AlarmLimit;
 use crate::model::broker::NodeStats;
 use crate::model::collections::IntoTree;
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, RunId};
 use crate::model::observation::FailureKind;

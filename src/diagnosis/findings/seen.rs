@@ -1,9 +1,9 @@
 //! Owns the history of findings: when each first appeared, how often it came back, and which have
 //! cleared.
 
+use super::Severity;
 use super::draft::{Draft, Rule};
 use super::returning::{self, OFTEN};
-use super::{Finding, Severity};
 use crate::model::collections::Ordered;
 use crate::model::span::{Span, State};
 use crate::model::subject::Subject;
@@ -87,14 +87,6 @@ impl Seen {
     }
 
     /// Records the findings, and annotates each with when it began and whether it is intermittent.
-    pub fn note(&mut self, findings: &mut [Finding], now: Timestamp) {
-        let mut drafts: Vec<Draft> = findings.iter().map(Finding::to_draft).collect();
-        self.record(&mut drafts, now);
-        for (finding, draft) in findings.iter_mut().zip(drafts) {
-            (finding.first_seen, finding.evidence) = (draft.first_seen, draft.release().evidence);
-        }
-    }
-
     pub fn record(&mut self, findings: &mut [Draft], now: Timestamp) {
         // Whole seconds, as everywhere in the JSON.
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);
@@ -230,11 +222,10 @@ mod tests {
     }
 
     fn look(seen: &mut Seen, minute: i64, is_there: bool) -> Vec<Finding> {
-        let finding =
-            || Draft::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down").release();
-        let mut found: Vec<Finding> = is_there.then(finding).into_iter().collect();
-        seen.note(&mut found, at(minute));
-        found
+        let finding = || Draft::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down");
+        let mut found: Vec<Draft> = is_there.then(finding).into_iter().collect();
+        seen.record(&mut found, at(minute));
+        crate::findings::release(&found)
     }
 
     #[test]
@@ -298,11 +289,10 @@ mod tests {
         let begun = |titles: [Option<&str>; 3]| {
             let (mut seen, mut found) = (Seen::default(), Vec::new());
             for (second, title) in [0, 10, 20].into_iter().zip(titles) {
-                let finding = |title| {
-                    Draft::new(Rule::N1, Severity::Critical, Subject::Clients, title).release()
-                };
+                let finding =
+                    |title| Draft::new(Rule::N1, Severity::Critical, Subject::Clients, title);
                 found = Vec::from_iter(title.map(finding));
-                seen.note(&mut found, at(0) + SignedDuration::from_secs(second));
+                seen.record(&mut found, at(0) + SignedDuration::from_secs(second));
             }
             found[0].first_seen.unwrap().as_second()
         };

@@ -3,10 +3,10 @@
 
 use super::draft::{Draft, Rule};
 use crate::model::Model;
-use crate::model::host::Met;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::observation::{FailureKind, SourceKind};
+use crate::model::services::Met;
 use crate::model::words::and;
 
 /// Whether every other host has tried this member's ports for clustering in vain.

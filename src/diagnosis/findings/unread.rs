@@ -3,7 +3,7 @@
 
 use super::draft::{Check, Draft, Rule, Severity, define_check};
 use crate::model::Model;
-use crate::model::balancer::UnreadLine;
+use crate::model::haproxy_stats::UnreadLine;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;

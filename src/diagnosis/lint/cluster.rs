@@ -10,7 +10,7 @@ use super::{
 use super::{Document, coverage, kinds_of};
 use crate::findings::accepted::accepts;
 use crate::model::Model;
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
 use crate::model::observation::{FailureKind, SourceKind};
@@ -157,7 +157,7 @@ impl Linted {
     /// Marks the defects that the configuration accepts, by rule and by host or cluster.
     fn accepting(mut self, model: &Model, now: Moment) -> Self {
         let accepted = &model.inventory.accepted;
-        let today = now.wall.to_zoned(TimeZone::UTC).date();
+        let today = now.wall.to_zoned_datetime(TimeZone::UTC).date();
         for defect in self.defects.iter_mut().filter(|it| it.accepted.is_none()) {
             let rule = defect.rule;
             match accepts(accepted, rule.id, defect.place(), rule.severity, today) {

@@ -11,7 +11,7 @@ use crate::runbook::boot::{self, Boot, Imports};
 use crate::runbook::draft::Draft;
 use crate::runbook::facts::Fact;
 use crate::runbook::loss::Consent;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use secrecy::ExposeSecret;
 use std::collections::BTreeSet;
 use tokio::time::Instant;
@@ -25,7 +25,7 @@ impl Engine {
         consent: Consent,
         model: &mut Model,
         begun: Instant,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), Refusal> {
         if boots.is_empty() {
             return Ok(());
         }

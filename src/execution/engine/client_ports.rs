@@ -3,9 +3,7 @@
 
 use super::Engine;
 use crate::action::Action;
-use crate::executor::event::StepOutcome;
 use crate::executor::greetings::greet_all;
-use crate::executor::record::{RunRecord, StepRecord};
 use crate::invocation::Read;
 use crate::invocation::call::{Place, ScriptCall};
 use crate::invocation::cookie::Salt;
@@ -24,9 +22,11 @@ use crate::runbook::draft::Draft;
 use crate::runbook::effect::Effect;
 use crate::runbook::fence::Attestation;
 use crate::runbook::plan::{Plan, Step};
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::verification::{capacity, expectations, regressions, standby};
+use crate::runs::event::StepOutcome;
 use crate::runs::offer::InputFile;
+use crate::runs::record::{RunRecord, StepRecord};
 use futures_util::future::join_all;
 use serde_json::Value;
 use std::future::pending;
@@ -44,7 +44,7 @@ impl Engine {
         attested: Attestation,
         begun: Instant,
         input: InputFile,
-    ) -> Result<(Draft, Model, Moment), Refused> {
+    ) -> Result<(Draft, Model, Moment), Refusal> {
         let drafted = CancellationToken::new();
         let drafting = async {
             let outcome = Box::pin(self.plan_once(action, attested, begun, input)).await;
@@ -53,7 +53,7 @@ impl Engine {
         };
         let surveying = async {
             if !expectations::may_change_path(action) {
-                return Ok::<_, Refused>(None);
+                return Ok::<_, Refusal>(None);
             }
             Ok(Some(Box::pin(self.survey_ports(drafted.cancelled())).await))
         };

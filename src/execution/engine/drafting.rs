@@ -5,7 +5,6 @@ use crate::action::Action;
 use crate::action::Runbook;
 use crate::advice;
 use crate::clock;
-use crate::executor::record::RunRecord;
 use crate::model::Model;
 use crate::model::name::RunId;
 use crate::model::observation::SourceKind;
@@ -14,8 +13,9 @@ use crate::runbook::draft::Draft;
 use crate::runbook::effect::Effect;
 use crate::runbook::fence::Attestation;
 use crate::runbook::question::Needs;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::undo::{UndoArguments, WayBack};
+use crate::runs::record::RunRecord;
 use tokio::time::Instant;
 
 #[derive(Debug, thiserror::Error)]
@@ -33,8 +33,8 @@ pub(super) enum NoWayBack {
 }
 
 impl NoWayBack {
-    fn refusal(&self, asked: &Action) -> Refused {
-        Refused {
+    fn refusal(&self, asked: &Action) -> Refusal {
+        Refusal {
             action: asked.to_string(),
             reason: self.to_string(),
             preflight: Vec::new(),
@@ -45,7 +45,7 @@ impl NoWayBack {
 }
 
 impl Engine {
-    fn way_back<'r>(&self, record: &'r RunRecord, asked: &Action) -> Result<WayBack<'r>, Refused> {
+    fn way_back<'r>(&self, record: &'r RunRecord, asked: &Action) -> Result<WayBack<'r>, Refusal> {
         let RunRecord { run, plan, .. } = record;
         // The opposite of what never happened to a member would be a new disruption.
         let has_happened = plan.action.node().is_none() || record.has_way_back();
@@ -97,7 +97,7 @@ impl Engine {
         attested: Attestation,
         begun: Instant,
         input: &super::InputFile,
-    ) -> Result<(Draft, Model), Refused> {
+    ) -> Result<(Draft, Model), Refusal> {
         let undone = match UndoArguments::from_action(asked).and_then(|arguments| arguments.run) {
             Some(run) => Some(
                 Box::pin(self.past_run(&run))

@@ -3,14 +3,14 @@
 
 use super::Engine;
 use super::run::OwnRuns;
-use crate::executor::event::{RunEvent, RunOutcome};
 use crate::executor::journal::{self, JournalError};
 use crate::executor::lock::ClusterLock;
-use crate::executor::record::{Kept, Look, RunNews, RunRecord, Writer};
 use crate::executor::state::{StateDir, StatePlace};
 use crate::model::collections::Ordered;
 use crate::model::name::RunId;
 use crate::model::source::Pace;
+use crate::runs::event::{RunEvent, RunOutcome};
+use crate::runs::record::{Kept, Look, RunNews, RunRecord, Writer};
 use crate::sources::Beat;
 use std::collections::BTreeMap;
 use std::fs;

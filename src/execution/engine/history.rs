@@ -4,9 +4,7 @@
 use super::Engine;
 use super::recording::{self, Entry};
 use crate::clock;
-use crate::executor::event::RunOutcome;
 use crate::executor::journal;
-use crate::executor::record::RunRecord;
 use crate::invocation::Read;
 use crate::invocation::history::{SearchLogs, Selection};
 use crate::model::collections::IntoTree;
@@ -19,6 +17,8 @@ use crate::model::inventory::{Access, HostEntry};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::text::Shown;
+use crate::runs::event::RunOutcome;
+use crate::runs::record::RunRecord;
 use futures_util::future::join_all;
 use jiff::SignedDuration;
 use std::time::Duration;

@@ -8,7 +8,7 @@ use crate::model::name::HostName;
 use crate::model::sudo::Sudoer;
 use crate::runbook::checks::{HOST_ACCESS, HOSTS_LOCKED};
 use crate::runbook::plan::{Plan, Verdict};
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::rights::watch_only;
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns a refusal if the configuration allows no local lock.
-    pub(super) async fn check_lock(&self, plan: &mut Plan, model: &Model) -> Result<(), Refused> {
+    pub(super) async fn check_lock(&self, plan: &mut Plan, model: &Model) -> Result<(), Refusal> {
         // All requests go to one member.
         let request = plan.steps.iter().find(|it| it.change.is_some());
         let Some(step) = request.filter(|_| {
@@ -36,7 +36,7 @@ impl Engine {
             let answer = watch_only();
             let reason = answer.words();
             let check = HOST_ACCESS.came_to(Verdict::Failed, answer.evidence);
-            return Err(Refused {
+            return Err(Refusal {
                 action: plan.action.to_string(),
                 reason,
                 preflight: plan.preflight.iter().cloned().chain([check]).collect(),

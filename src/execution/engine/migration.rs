@@ -7,7 +7,7 @@ use crate::invocation::api::ApiCall;
 use crate::invocation::{Change, Read};
 use crate::model::Model;
 use crate::model::declarations::Declarations;
-use crate::model::fate::migration::PastMigration;
+use crate::model::message_loss::migration::PastMigration;
 use crate::model::name::{RunId, VhostName};
 use crate::model::node::NodeState;
 use crate::model::text::Shown;

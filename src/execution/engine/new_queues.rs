@@ -3,8 +3,6 @@
 
 use super::Engine;
 use crate::clock;
-use crate::executor::record::RunRecord;
-use crate::executor::resume::BASIS;
 use crate::executor::run::LossCheck;
 use crate::model::observation::SourceKind;
 use crate::model::words::some;
@@ -12,6 +10,8 @@ use crate::runbook::disruption;
 use crate::runbook::late_losses::{Baseline, LateLosses};
 use crate::runbook::plan::Plan;
 use crate::runbook::survey::{FailedReading, Survey};
+use crate::runs::record::RunRecord;
+use crate::runs::resume::BASIS;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::time::{Instant, sleep};

@@ -17,7 +17,7 @@ use crate::remote::outcome::Output;
 use crate::runbook::advice::Advice;
 use crate::runbook::checks::{CLIENTS_ARRIVE, Check, PROGRAMS, RIGHTS, SOCKETS};
 use crate::runbook::plan::{Plan, Verdict};
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::rights::programs_of;
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,7 @@ impl Probed {
         plan: &mut Plan,
         check: &Check,
         instead: impl Into<Advice>,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), Refusal> {
         if self.allowed.is_empty() && self.refused.is_empty() {
             return Ok(());
         }
@@ -60,7 +60,7 @@ impl Probed {
         plan.preflight.push(check.came_to(verdict, evidence));
         match self.refused.into_iter().next() {
             None => Ok(()),
-            Some(reason) => Err(Refused {
+            Some(reason) => Err(Refusal {
                 action: plan.action.to_string(),
                 reason,
                 preflight: plan.preflight.clone(),
@@ -74,7 +74,7 @@ impl Probed {
 impl Engine {
     /// Refuses a plan if a host lacks a program that it runs. A host that does not answer refuses nothing:
     /// other checks report that.
-    pub(super) async fn check_programs(&self, plan: &mut Plan) -> Result<(), Refused> {
+    pub(super) async fn check_programs(&self, plan: &mut Plan) -> Result<(), Refusal> {
         let asked = self.links.iter().map(|(name, link)| {
             let of = self
                 .cluster
@@ -114,7 +114,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns a refusal if a host would not.
-    pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refused> {
+    pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refusal> {
         // For requests alone, `check_lock` decides.
         if !plan.action.requirements().runs_commands() {
             return Ok(());
@@ -153,7 +153,7 @@ impl Engine {
     /// # Errors
     ///
     /// Returns a refusal if the VIP does not answer, or is reached through SSH.
-    pub(super) async fn check_clients(&self, plan: &mut Plan) -> Result<(), Refused> {
+    pub(super) async fn check_clients(&self, plan: &mut Plan) -> Result<(), Refusal> {
         let Some(at) = plan.drill.as_ref().map(|drill| drill.at) else {
             return Ok(());
         };

@@ -6,7 +6,7 @@ use crate::action::Action;
 use crate::model::name::RunId;
 use crate::runbook::difference::{self, Difference};
 use crate::runbook::fence::Attestation;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::{self, fingerprint};
 use crate::runs::offer::{Origin, PlanOffer, PlanRequest, Resumption};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ impl Engine {
         &self,
         action: &Action,
         attested: Attestation,
-    ) -> Result<PlanOffer, Refused> {
+    ) -> Result<PlanOffer, Refusal> {
         runbook::refuse_blank(action)?;
         let request = PlanRequest {
             action: action.clone(),
@@ -29,7 +29,7 @@ impl Engine {
     }
 
     /// Reviews `run` for a prompt.
-    pub async fn offer_rest(&self, run: &RunId) -> Result<PlanOffer, Refused> {
+    pub async fn offer_rest(&self, run: &RunId) -> Result<PlanOffer, Refusal> {
         Ok(Box::pin(self.resumption(run)).await?.into())
     }
 
@@ -38,24 +38,25 @@ impl Engine {
     /// # Errors
     ///
     /// If it would be refused now. `confirmed` can be checked again later.
-    pub async fn recheck(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refused> {
+    pub async fn recheck(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refusal> {
         match &confirmed.origin {
             Origin::Resumption(was) => Box::pin(self.review_again(was)).await,
-            Origin::Request(_) | Origin::Caller => Box::pin(self.plan_again(confirmed)).await,
+            Origin::Request(request) => Box::pin(self.plan_again(confirmed, request)).await,
         }
     }
 
-    async fn plan_again(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refused> {
-        let Origin::Request(request) = &confirmed.origin else {
-            return Ok(confirmed.clone());
-        };
+    async fn plan_again(
+        &self,
+        confirmed: &PlanOffer,
+        request: &PlanRequest,
+    ) -> Result<PlanOffer, Refusal> {
         let was = &confirmed.proposal.plan;
         let fresh = self.plan_patiently(request).await?;
         let changes = self.cluster_changes(&was.action, &was.basis, &fresh.plan.basis);
         Ok(confirmed.renewed(fresh, changes))
     }
 
-    async fn review_again(&self, was: &Resumption) -> Result<PlanOffer, Refused> {
+    async fn review_again(&self, was: &Resumption) -> Result<PlanOffer, Refusal> {
         let record = &was.review.record;
         let is = self.resumption(&record.run).await?;
         let mut differences = Vec::new();

@@ -4,8 +4,6 @@ use super::{Engine, PAUSE, local_files, unfinished};
 use crate::action::{Harm, Runbook};
 use crate::advice;
 use crate::clock;
-use crate::executor::record::{Review, RunRecord};
-use crate::executor::resume;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::moment::Moment;
@@ -14,11 +12,13 @@ use crate::runbook::checks::FRESH;
 use crate::runbook::draft::Draft;
 use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Verdict};
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::remainder::{self, Method, Remainder};
 use crate::runbook::side_effects::is_refused_for_loss;
 use crate::runbook::{self, departure, fingerprint};
 use crate::runs::offer::{PlanRequest, Resumption};
+use crate::runs::record::{Review, RunRecord};
+use crate::runs::resume;
 use tokio::time::{Instant, sleep};
 
 /// The draft of the remaining steps, with the model and the time from which it was made.
@@ -26,7 +26,7 @@ type Outlook = (Draft, Model, Moment);
 
 impl Engine {
     /// Like `review`, with the new losses, and with what a later review is compared with.
-    pub(crate) async fn resumption(&self, run: &RunId) -> Result<Resumption, Refused> {
+    pub(crate) async fn resumption(&self, run: &RunId) -> Result<Resumption, Refusal> {
         let journal = self.open_run(run).await?;
         let model = self.look_at(&journal).await;
         let now = clock::now();
@@ -90,7 +90,7 @@ impl Engine {
         &self,
         plan: &Plan,
         remainder: &Remainder,
-    ) -> Result<Option<(bool, Outlook)>, Refused> {
+    ) -> Result<Option<(bool, Outlook)>, Refusal> {
         if remainder.only_restores() {
             return Ok(None);
         }
@@ -109,7 +109,7 @@ impl Engine {
         plan: &Plan,
         remainder: &Remainder,
         consent: Consent,
-    ) -> Result<Option<Outlook>, Refused> {
+    ) -> Result<Option<Outlook>, Refusal> {
         match remainder.method(plan) {
             Method::AsConfirmed => Ok(None),
             Method::BySteps => Box::pin(self.follow_steps(plan, remainder, consent))
@@ -141,7 +141,7 @@ impl Engine {
         plan: &Plan,
         remainder: &Remainder,
         consent: Consent,
-    ) -> Result<Outlook, Refused> {
+    ) -> Result<Outlook, Refusal> {
         let begun = Instant::now();
         let mut is_first = true;
         loop {
@@ -174,7 +174,7 @@ impl Engine {
     }
 
     /// The newest record of `run`, if nothing but the cluster's state can keep it from going on.
-    async fn open_run(&self, run: &RunId) -> Result<RunRecord, Refused> {
+    async fn open_run(&self, run: &RunId) -> Result<RunRecord, Refusal> {
         let refuse = |reason: String| self.not_resumable(run.to_string(), reason);
         let state = self
             .state
@@ -189,7 +189,7 @@ impl Engine {
         }
         runbook::refuse_blank(&record.plan.action)?;
         if let Some(error) = record.plan.filter_error() {
-            return Err(Refused {
+            return Err(Refusal {
                 instead: Some(advice!(
                     "`rmqtop abandon {run}`, check the filter with {}, and start a new run",
                     Runbook::QueueLook.named()
@@ -200,7 +200,7 @@ impl Engine {
         if record.plan.has_local_lock() && self.cluster.restrictions().needs_host_lock {
             let answer = runbook::rights::watch_only();
             let refusal = refuse(answer.words());
-            return Err(Refused {
+            return Err(Refusal {
                 instead: answer.instead,
                 ..refusal
             });
@@ -208,8 +208,8 @@ impl Engine {
         Ok(record)
     }
 
-    pub(super) fn not_resumable(&self, action: String, reason: String) -> Refused {
-        Refused {
+    pub(super) fn not_resumable(&self, action: String, reason: String) -> Refusal {
+        Refusal {
             action,
             reason,
             preflight: Vec::new(),
@@ -223,7 +223,7 @@ impl Engine {
 }
 
 /// Whether a reading is missing for a check, or messages would be lost. No finished request explains that.
-fn is_unsafe(refusal: &Refused) -> bool {
+fn is_unsafe(refusal: &Refusal) -> bool {
     is_refused_for_loss(&refusal.preflight)
         || refusal.preflight.iter().any(|check| {
             check.verdict == Verdict::CannotTell
@@ -232,7 +232,7 @@ fn is_unsafe(refusal: &Refused) -> bool {
 }
 
 /// Whether a check fails that `plan` has made too. Other refusals say nothing about its requests.
-fn fails_anew(plan: &Plan, refusal: &Refused) -> bool {
+fn fails_anew(plan: &Plan, refusal: &Refusal) -> bool {
     let mut failed = refusal
         .preflight
         .iter()

@@ -6,9 +6,9 @@ use crate::model::Model;
 use crate::model::census::Census;
 use crate::model::collections::{IntoTree, Ordered};
 use crate::model::exposure::{Exposure, QueueId};
-use crate::model::fate::disruption::Disruption;
-use crate::model::fate::side_effects::{Disturbance, Risk, SideEffects, qualified};
 use crate::model::impact::is_temporary;
+use crate::model::message_loss::disruption::Disruption;
+use crate::model::message_loss::side_effects::{Disturbance, Risk, SideEffects, qualified};
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceId, SourceKind};
@@ -17,7 +17,7 @@ use crate::model::reading::Reading;
 use crate::model::subject::Subject;
 use crate::runbook::draft::Draft;
 use crate::runbook::loss::Consent;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::survey::{Gaps, Survey};
 use crate::runbook::{departure, disruption, side_effects, verification};
 use crate::sources::ExposureReader;
@@ -34,7 +34,7 @@ impl Engine {
         consent: Consent,
         (model, now): (&mut Model, Moment),
         begun: Instant,
-    ) -> Result<Draft, Refused> {
+    ) -> Result<Draft, Refusal> {
         if draft.plan.is_advice() {
             return Ok(draft);
         }
@@ -66,7 +66,7 @@ impl Engine {
         consent: Consent,
         (model, now): (&mut Model, Moment),
         begun: Instant,
-    ) -> Result<(Draft, Option<Census>), Refused> {
+    ) -> Result<(Draft, Option<Census>), Refusal> {
         let disturbance = disruption::of_plan(&draft.plan, model, now);
         if disturbance.disruptions.is_empty() && !draft.forecast.changes_members {
             return Ok((draft, None));

@@ -2,8 +2,8 @@
 
 use super::journal;
 use super::lock::ClusterLock;
-use super::record::RunRecord;
 use super::state::StateDir;
+use crate::runs::record::RunRecord;
 
 /// The run that a process on this machine is executing on `cluster`.
 pub fn under_way(state: &StateDir, cluster: &str) -> Option<RunRecord> {

@@ -13,13 +13,13 @@ mod reserve;
 pub use audit::Audit;
 pub use reader::oversized;
 
-use super::event::{RunEvent, RunEventKind};
-use super::record::{RunNews, RunRecord};
 use super::state::StateDir;
 use crate::model::collections::Ordered;
 use crate::model::message::{Looked, Tapped};
 use crate::model::name::RunId;
 use crate::model::text::Shown;
+use crate::runs::event::{RunEvent, RunEventKind};
+use crate::runs::record::{RunNews, RunRecord};
 use reader::load;
 use reserve::Reserve;
 use serde::Deserialize;
@@ -448,7 +448,7 @@ fn crc32(bytes: &[u8]) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::{Audit, Durability, Journal, JournalError, RunEvent, RunEventKind, RunId, crc32};
-    use crate::executor::event::RunOutcome;
+    use crate::runs::event::RunOutcome;
     use std::fs::OpenOptions;
     use std::time::Duration;
 

@@ -1,9 +1,7 @@
 //! Owns what the journal of this machine knows about earlier runs: the last stop of the whole
 //! cluster, and the servers that were taken out. Reads the journals; decides nothing.
 
-use super::event::StepOutcome;
 use super::journal::{self, JournalError};
-use super::record::{RunRecord, StepRecord};
 use super::state::StateDir;
 use crate::action::Action;
 use crate::invocation::Change;
@@ -13,6 +11,8 @@ use crate::model::name::{HaproxyName, HostName, NodeName, RunId};
 use crate::model::shutdown::StopRecord;
 use crate::model::source::config_files::Replaced;
 use crate::runbook::question::Question;
+use crate::runs::event::StepOutcome;
+use crate::runs::record::{RunRecord, StepRecord};
 use jiff::Timestamp;
 use std::collections::BTreeSet;
 

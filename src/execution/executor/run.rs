@@ -29,7 +29,6 @@ pub(crate) use resuming::{Resuming, resume_as};
 
 use super::Links;
 use super::control::{Control, Stop};
-use super::event::{RunEvent, RunEventKind, RunOutcome, Shortfall, StepOutcome};
 use super::hosts::HostLocks;
 use super::journal::{Audit, Durability, JournalError};
 use super::lock::ClusterLock;
@@ -44,6 +43,7 @@ use crate::model::text::Shown;
 use crate::remote::coverage::Coverage;
 use crate::remote::knock::Knock;
 use crate::runbook::plan::{Plan, Step};
+use crate::runs::event::{RunEvent, RunEventKind, RunOutcome, Shortfall, StepOutcome};
 use copies::Copies;
 use futures_util::future::BoxFuture;
 use std::collections::{BTreeMap, BTreeSet};

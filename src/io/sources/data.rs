@@ -3,7 +3,7 @@
 
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
-use crate::model::data::{DEFAULT_BASE, DataReport, DataState};
+use crate::model::data_directory::{DEFAULT_BASE, DataReport, DataState};
 use crate::model::name::{DataPath, ServiceName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use crate::model::text::Shown;
@@ -131,7 +131,7 @@ fn parse(output: &Output, dir: DataPath, by: Shown) -> Option<DataReport> {
 #[cfg(test)]
 mod tests {
     use super::{parse, place};
-    use crate::model::data::{DEFAULT_BASE, DataState};
+    use crate::model::data_directory::{DEFAULT_BASE, DataState};
     use crate::model::name::DataPath;
     use crate::model::text::Shown;
     use crate::remote::outcome::Output;

@@ -7,10 +7,10 @@ pub(super) use units::since_boot;
 
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
-use crate::model::host::{ServiceReport, UnitState};
 use crate::model::inventory::ServiceNames;
 use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
+use crate::model::services::{ServiceReport, UnitState};
 use crate::model::text::Shown;
 use crate::remote::outcome::Output;
 

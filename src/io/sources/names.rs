@@ -6,8 +6,8 @@ use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::invocation::peers::Peer;
 use crate::model::collections::Ordered;
-use crate::model::host::{NameReport, PortTried};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
+use crate::model::services::{NameReport, PortTried};
 use crate::model::text::Shown;
 use crate::remote::outcome::Output;
 
@@ -77,7 +77,7 @@ fn tried(of: &str, door: &str, port: &str, met: &str) -> Option<PortTried> {
 #[cfg(test)]
 mod tests {
     use super::parse;
-    use crate::model::host::{Met, PortKind};
+    use crate::model::services::{Met, PortKind};
     use crate::remote::outcome::Output;
 
     fn output(code: i32, stdout: &str) -> Output {

@@ -9,10 +9,10 @@ mod tests;
 use super::poller::PollControl;
 use super::{HostAccess, Source, seen};
 use crate::invocation::Read;
-use crate::model::host::{AddressReport, AddressVia};
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::services::{AddressReport, AddressVia};
 use crate::model::source::Pace;
 use crate::remote::Lines;
 use crate::remote::backoff::{Backoff, roll};

@@ -4,8 +4,8 @@ use super::{Action, Arguments, RestartManner, Runbook};
 use crate::model::limits::LimitOwner;
 use crate::model::name::{HostName, NodeName, QueueName, RunId, VhostName};
 use crate::model::policy::PolicyName;
-use crate::model::series::KHEPRI_FLAG;
 use crate::model::text::Shown;
+use crate::model::upgrade_paths::KHEPRI_FLAG;
 
 impl Action {
     /// The runbook's name, on the command line and everywhere else.

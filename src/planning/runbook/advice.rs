@@ -6,6 +6,7 @@ use crate::action::{Action, Runbook};
 use crate::invocation::quoted;
 use crate::model::aim::{Aim, Rmqtop};
 use crate::model::name::NodeName;
+use serde::Serialize;
 use std::fmt::Display;
 
 /// Like `format!`. A positional argument that is a `Suggestion` or an `Advice` keeps its runbooks.
@@ -23,9 +24,11 @@ macro_rules! advice {
 }
 
 /// A sentence, and the runbooks that it names, in order. It has no `Display`, which would drop them unnoticed.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[serde(transparent)]
 pub struct Advice {
     words: Box<str>,
+    #[serde(skip)]
     runbooks: Box<[Suggestion]>,
 }
 

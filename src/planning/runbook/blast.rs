@@ -4,11 +4,11 @@ use super::difference::TRAFFIC;
 use super::effect::{Kind, Stake};
 use super::prelude::*;
 use super::rotation::{Seen, called, seen};
-use crate::model::balancer::ServerStatus;
-use crate::model::fate::side_effects::qualified;
+use crate::model::haproxy_stats::ServerStatus;
 use crate::model::impact::{Ranking, StopImpact, is_temporary};
 use crate::model::list::Tally;
-use crate::model::reach::Without;
+use crate::model::message_loss::side_effects::qualified;
+use crate::model::reachability::Without;
 use std::collections::BTreeMap;
 
 /// What clients lose when the target stops, until `until` holds. `verb` says what happens to it.

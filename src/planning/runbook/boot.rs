@@ -223,7 +223,7 @@ pub fn complete(
     live: Option<&Result<Definitions, SourceFailure>>,
     consent: Consent,
     (model, now): (&Model, Moment),
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let action = draft.plan.action.clone();
     let asked = Asked {
         action: &action,

@@ -13,7 +13,7 @@ mod vhost;
 use super::draft::Draft;
 use super::fence::Fence;
 use super::loss::Consent;
-use super::refused::Refused;
+use super::refusal::Refusal;
 use super::requirements::{Entry, Requirements};
 use super::spec::RunbookSpec;
 use super::target::Asked;
@@ -59,7 +59,7 @@ macro_rules! runbooks {
             }
         }
 
-        pub(super) fn planner($asked: Asked<'_>, $consent: Consent, $fence: Fence) -> Result<Draft, Refused> {
+        pub(super) fn planner($asked: Asked<'_>, $consent: Consent, $fence: Fence) -> Result<Draft, Refusal> {
             let mut action = $asked.action;
             loop {
                 match action {

@@ -110,7 +110,7 @@ pub(super) fn catch_up(plan: &mut Plan, floor: usize, model: &Model, now: Moment
 pub fn check_coordinator(
     plan: &Plan,
     report: Result<&StreamReport, String>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let is_reset = plan
         .steps
         .iter()

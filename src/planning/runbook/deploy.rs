@@ -189,14 +189,14 @@ pub(super) fn file<'a>(
     asked: Asked<'a>,
     host: &HostEntry,
     kind: ConfigKind,
-) -> Result<&'a Content, Refused> {
+) -> Result<&'a Content, Refusal> {
     asked.reached(host)?;
     let file = config::file(asked.model, &host.name, kind, asked.now);
     file.map_err(|why| forbidden(asked, unknown(why)))
 }
 
 /// The refusal for an answer about the place in a file.
-pub(super) fn forbidden(asked: Asked<'_>, answer: Judgement) -> Refused {
+pub(super) fn forbidden(asked: Asked<'_>, answer: Judgement) -> Refusal {
     Checks::refusal(asked.action, &FILE_PLACE, answer)
 }
 
@@ -206,7 +206,7 @@ pub(super) fn meant<'a>(
     mut all: Vec<&'a HostEntry>,
     hosts: &[HostName],
     program: impl fmt::Display,
-) -> Result<Vec<&'a HostEntry>, Refused> {
+) -> Result<Vec<&'a HostEntry>, Refusal> {
     let is_known = |host: &HostName| all.iter().any(|it| it.name == *host);
     if let Some(other) = hosts.iter().find(|host| !is_known(host)) {
         let reason = format!("the configuration names no {program} on {other}");
@@ -322,7 +322,7 @@ pub(super) fn undoing(
     hosts: &[&HostEntry],
     program: Front,
     run: &RunId,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(asked.action);
     let (mut steps, mut names, mut effects) = (Vec::new(), Vec::new(), Vec::new());
     let mut stopped: Vec<&HostName> = Vec::new();

@@ -8,8 +8,8 @@ use super::draft::Proposal;
 use super::effect::{Effect, Stake, Weight};
 use super::plan::{Plan, Preflight, Step};
 use super::question::Question;
-use crate::model::fate::Fate;
 use crate::model::list::Tally;
+use crate::model::message_loss::Fate;
 use intent::{Intent, is_pinned};
 use std::collections::HashMap;
 use std::fmt;
@@ -311,7 +311,7 @@ fn lost_premises(confirmed: &Step, fresh: &Step) -> Vec<Difference> {
 #[cfg(test)]
 mod tests {
     use super::{Difference, Effect, Stake, of_effects};
-    use crate::model::fate::{Fate, Share};
+    use crate::model::message_loss::{Fate, Share};
     use crate::model::name::QueueName;
     use rstest::rstest;
 

@@ -124,13 +124,7 @@ pub struct Proposal {
     pub(super) undecided: Vec<&'static str>,
 }
 
-impl Proposal {
-    pub fn into_plan(self) -> Plan {
-        self.plan
-    }
-}
-
-/// For a plan from a journal or a caller, whose effects have no kind.
+/// For a plan from a journal, whose effects have no kind.
 impl From<Plan> for Proposal {
     fn from(plan: Plan) -> Self {
         let summary = Summary::from_plan(&plan);

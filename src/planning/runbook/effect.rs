@@ -4,11 +4,11 @@
 use super::harm::Safety;
 use crate::action::Harm;
 use crate::model::family;
-use crate::model::fate::route_change::Address;
-use crate::model::fate::side_effects::Risk;
-use crate::model::fate::{Fate, Share};
 use crate::model::impact::Ranking;
 use crate::model::list::Tally;
+use crate::model::message_loss::route_change::Address;
+use crate::model::message_loss::side_effects::Risk;
+use crate::model::message_loss::{Fate, Share};
 use crate::model::name::{QueueName, VhostName};
 use crate::model::text::Shown;
 use crate::model::vhost::Bound;

@@ -1,7 +1,8 @@
 //! Owns the export formats of a plan or a refusal: text, JSON, Markdown, and a shell script that a
 //! person could run without rmqtop. No I/O; the caller writes.
 
-use super::plan::{Plan, Preflight, Refusal, Step, Verdict};
+use super::plan::{Plan, Preflight, Step, Verdict};
+use super::refusal::Refusal;
 use super::written::Written;
 use crate::invocation::keep::Rights;
 use crate::invocation::{Argv, Change, quoted};
@@ -154,7 +155,7 @@ pub fn refusal_text(refusal: &Refusal) -> String {
     let mut text = Written::default();
     let (action, reason) = (&refusal.action, &refusal.reason);
     text.line(format_args!("refused: {action}: {reason}"));
-    text.each("instead: ", &refusal.instead);
+    text.each("instead: ", refusal.advice());
     if !refusal.preflight.is_empty() {
         text.blank();
         checks_text(&mut text, &refusal.preflight);
@@ -215,7 +216,7 @@ pub fn refusal_markdown(refusal: &Refusal) -> String {
     text.blank();
     text.line(format_args!("{}.", escaped(&refusal.reason)));
     text.blank();
-    if let Some(instead) = &refusal.instead {
+    if let Some(instead) = refusal.advice() {
         text.line(format_args!("Instead: {}.", escaped(instead)));
         text.blank();
     }
@@ -226,12 +227,7 @@ pub fn refusal_markdown(refusal: &Refusal) -> String {
 /// The plan as a script for `sh`. The commands are those that rmqtop would run; the checks are
 /// comments, because a script cannot wait for what another node sees. If a step has no such
 /// command, the script fails before its first.
-pub fn plan_script(plan: &Plan, ways: Ways<'_>) -> String {
-    aimed_script(plan, ways, &Aim::default())
-}
-
-/// Like `plan_script`, with rmqtop commands that name their cluster.
-pub fn aimed_script(plan: &Plan, ways: Ways<'_>, aim: &Aim) -> String {
+pub fn plan_script(plan: &Plan, ways: Ways<'_>, aim: &Aim) -> String {
     let mut text = Written::default();
     text.line("#!/bin/sh");
     text.comment(format_args!("{} on {}", plan.action, plan.cluster));

@@ -9,7 +9,7 @@ use super::prelude::*;
 use super::startability::{Transition, transitions};
 use crate::invocation::drill::DrillVerb;
 use crate::model::ports::ClientPort;
-use crate::model::reach::Reach;
+use crate::model::reachability::Reach;
 use crate::model::run_facts::{Condition, Part};
 use crate::model::scenario::Scenario;
 use crate::model::vip::takeover::{Failing, Takeover};

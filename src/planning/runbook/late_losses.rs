@@ -7,8 +7,8 @@ use super::prelude::*;
 use super::survey::{FailedReading, Survey};
 use super::volatile;
 use crate::model::exposure::{Exposure, QueueId};
-use crate::model::fate::side_effects::{Held, SideEffects, qualified};
 use crate::model::impact::is_temporary;
+use crate::model::message_loss::side_effects::{Held, SideEffects, qualified};
 use std::collections::BTreeMap;
 
 /// What a run found when it began. The default knows no queue, so against it every loss is new.

@@ -5,8 +5,8 @@
 use super::arg::Answers;
 use super::effect::{Kind, Stake, Weight, stakes_of};
 use super::prelude::*;
-use crate::model::fate::{Fate, Outcome, Share};
 use crate::model::list::Tally;
+use crate::model::message_loss::{Fate, Outcome, Share};
 
 /// Whether a plan may lose messages as a side effect. It belongs to one plan and its numbers, not to
 /// the action, so neither an undo nor a plan that is reopened inherits it.
@@ -93,7 +93,7 @@ pub(super) fn weigh(
 
 /// Refuses a complete draft that loses stored messages which its command does not name, unless the operator has accepted
 /// that. No planner can forget this rule.
-pub fn require_consent(draft: &mut Draft, consent: Consent) -> Result<(), Refused> {
+pub fn require_consent(draft: &mut Draft, consent: Consent) -> Result<(), Refusal> {
     let Draft { plan, effects, .. } = draft;
     // A runbook without the option only restores service, or loses just what it names.
     let can_accept = plan

@@ -5,9 +5,9 @@
 use super::difference::is_much_larger;
 use super::effect::{Stake, Weight};
 use super::prelude::*;
-use crate::model::fate::side_effects::qualified;
 use crate::model::impact::is_temporary;
 use crate::model::list::Tally;
+use crate::model::message_loss::side_effects::qualified;
 use serde::{Deserialize, Serialize};
 
 /// What an operator has confirmed to lose.

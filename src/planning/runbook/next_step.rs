@@ -4,7 +4,7 @@
 use super::advice::Advice;
 use super::checks;
 use super::plan::Verdict;
-use super::refused::Refused;
+use super::refusal::Refusal;
 use crate::action::{Action, Runbook};
 use crate::advice;
 use crate::model::Model;
@@ -179,7 +179,7 @@ pub(super) fn aiming(model: &Model, goal: impl Into<Advice>) -> Advice {
     )
 }
 
-impl Refused {
+impl Refusal {
     /// The same refusal, with advice that leads somewhere.
     #[must_use]
     pub fn with_next_step(mut self, aim: &Aim) -> Self {

@@ -3,8 +3,6 @@
 
 mod json;
 
-pub use super::released::Refusal;
-
 use super::checks::{CONNECTIONS, HOSTS_LOCKED, LOSS_ACCEPTED, VIP};
 use super::question::Question;
 use crate::action::{Action, Harm};

@@ -18,7 +18,7 @@ pub(super) use super::loss::ACCEPT_SIDE_EFFECTS;
 pub(super) use super::next_step::{aiming, waiting};
 pub(super) use super::plan::{Plan, Step, Verdict};
 pub(super) use super::question::Question;
-pub(super) use super::refused::Refused;
+pub(super) use super::refusal::Refusal;
 pub(super) use super::requirements::{
     ADMINISTRATOR, API_ONLY, Entry, MONITORING, POLICYMAKER, Requirements, SYNCHRONISER, Tool,
     on_hosts,
@@ -31,7 +31,7 @@ pub(super) use crate::invocation::{Change, CtlVerb, ServiceVerb};
 pub(super) use crate::model::aim::Rmqtop;
 pub(super) use crate::model::broker::{MetadataStore, NodeType, QueueRow, QueueType};
 pub(super) use crate::model::collections::{IntoTree, Ordered};
-pub(super) use crate::model::front::Front;
+pub(super) use crate::model::haproxy_state::Front;
 pub(super) use crate::model::inventory::{Access, HostEntry};
 pub(super) use crate::model::log::Program;
 pub(super) use crate::model::moment::Moment;

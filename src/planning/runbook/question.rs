@@ -36,11 +36,11 @@ use crate::model::broker::NodeType;
 use crate::model::census::Census;
 use crate::model::collections::IntoTree;
 use crate::model::definitions::Defined;
-use crate::model::fate::migration::Goal;
 use crate::model::firewall::Opening;
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::limits::LimitOwner;
 use crate::model::log::Program;
+use crate::model::message_loss::migration::Goal;
 use crate::model::moment::Moment;
 use crate::model::name::{
     ClusterName, DataPath, Digest, HostName, NodeName, QueueName, Stamp, VhostName,

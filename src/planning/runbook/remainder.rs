@@ -13,7 +13,7 @@ use crate::model::run_facts::Part;
 use crate::model::source::config_files::ConfigKind;
 
 /// The steps of a plan that have yet to do something.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Remainder {
     /// Their indexes in the plan.
     pending: Vec<usize>,
@@ -126,7 +126,7 @@ impl Remainder {
     ///
     /// If they would cut off all clients, or leave a quorum queue or the metadata without a home. Not if they restore
     /// service first: each later step still has its own conditions.
-    pub fn draft(&self, plan: &Plan, model: &Model, now: Moment) -> Result<Draft, Refused> {
+    pub fn draft(&self, plan: &Plan, model: &Model, now: Moment) -> Result<Draft, Refusal> {
         let asked = Asked {
             action: &plan.action,
             model,
@@ -182,7 +182,7 @@ impl Remainder {
         plan: &Plan,
         checks: &mut Checks<'_>,
         (model, now): (&Model, Moment),
-    ) -> Result<Vec<Effect>, Refused> {
+    ) -> Result<Vec<Effect>, Refusal> {
         let is_ahead = self
             .steps(plan)
             .any(|step| step.erases().is_some() || sets_aside(step));

@@ -76,7 +76,7 @@ pub fn watch_only() -> Judgement {
 }
 
 /// Refuses if a requirement is known to be unmet. What is not known is left to the plan's own checks.
-pub(super) fn check(Asked { action, model, now }: Asked<'_>) -> Result<(), Refused> {
+pub(super) fn check(Asked { action, model, now }: Asked<'_>) -> Result<(), Refusal> {
     if let Some(answer) = host_obstacle(action.into(), model) {
         return Err(Checks::refusal(action, &HOST_ACCESS, answer));
     }

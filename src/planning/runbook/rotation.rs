@@ -11,10 +11,10 @@ pub(super) use membership::{Servers, give_up};
 use super::prelude::*;
 use super::question::BalancerServer;
 use crate::invocation::haproxy::{AdminChannel, ServerState, SetServer};
-use crate::model::balancer::{ServerRow, ServerStatus};
+use crate::model::haproxy_stats::{ServerRow, ServerStatus};
 use crate::model::inventory::BalancerEntry;
 use crate::model::name::{HaproxyName, SocketPath};
-use crate::model::path::{KnownServer, Placed};
+use crate::model::server_mapping::{KnownServer, Placed};
 use crate::model::source::config_files::ConfigKind;
 
 /// The time limit from a command on HAProxy's socket until the statistics show its effect.

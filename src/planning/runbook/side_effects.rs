@@ -9,9 +9,9 @@ use super::survey::{self, Gaps, Survey};
 use super::volatile;
 use crate::model::census::Census;
 use crate::model::exposure::QueueId;
-use crate::model::fate::disruption::Disruption;
-use crate::model::fate::side_effects::Precaution;
-use crate::model::fate::side_effects::{Disturbance, Risk, SideEffects, qualified};
+use crate::model::message_loss::disruption::Disruption;
+use crate::model::message_loss::side_effects::Precaution;
+use crate::model::message_loss::side_effects::{Disturbance, Risk, SideEffects, qualified};
 
 /// How many queues a refusal lists.
 const LISTED_QUEUES: usize = 200;
@@ -26,7 +26,7 @@ pub fn complete(
     survey: Survey,
     consent: Consent,
     (model, now): (&Model, Moment),
-) -> Result<(Draft, Option<Census>), Refused> {
+) -> Result<(Draft, Option<Census>), Refusal> {
     let Survey {
         mut effects,
         mut gaps,

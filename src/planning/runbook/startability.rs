@@ -253,7 +253,7 @@ pub fn complete(
     stopped: &[Stopped],
     model: &Model,
     now: Moment,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     if stopped.is_empty() {
         return Ok(());
     }

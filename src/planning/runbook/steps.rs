@@ -8,8 +8,8 @@ use super::prelude::*;
 use super::question::MaintenanceWord;
 use super::rotation::{BALANCER_DEADLINE, BalancerCommand};
 use crate::invocation::UpgradeVerb;
-use crate::model::balancer::ServerRow;
 use crate::model::diagnosis::{Diagnosis, Repair};
+use crate::model::haproxy_stats::ServerRow;
 use crate::model::releases::Feature;
 use crate::runbook::repairs;
 

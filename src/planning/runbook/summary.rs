@@ -9,7 +9,7 @@ use super::effect::{Effect, Kind, Weight};
 use super::export::word;
 use super::plan::{Plan, Preflight, Step, Verdict};
 use super::question::Question;
-use super::refused::Refused;
+use super::refusal::Refusal;
 use super::rotation;
 use super::written::Written;
 use crate::action::{Harm, Runbook};
@@ -282,7 +282,7 @@ fn steps(plan: &Plan, stage: Option<&Stage>) -> Vec<(usize, usize, String)> {
 }
 
 /// A refusal, without the checks that passed.
-pub fn refusal(refusal: &Refused) -> String {
+pub fn refusal(refusal: &Refusal) -> String {
     let mut text = Written::default();
     text.line(format_args!(
         "refused: {}: {}",

@@ -3,8 +3,8 @@
 
 use super::prelude::*;
 use crate::model::exposure::Exposure;
-use crate::model::fate::disruption::{Clients, Disruption};
-use crate::model::fate::side_effects::{Disturbance, SideEffects};
+use crate::model::message_loss::disruption::{Clients, Disruption};
+use crate::model::message_loss::side_effects::{Disturbance, SideEffects};
 use crate::model::observation::SourceFailure;
 
 /// A reading that a check needs, and that this operator could have had.

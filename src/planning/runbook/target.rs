@@ -4,7 +4,7 @@
 use super::checks::Checks;
 use super::checks::{COOKIE, NAMES, PORTS};
 use super::next_step::{aiming, waiting};
-use super::refused::Refused;
+use super::refusal::Refusal;
 use crate::action::Action;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
@@ -67,7 +67,7 @@ impl<'a> Asked<'a> {
     /// # Errors
     ///
     /// A refusal if it is not a member, or commands cannot reach its host.
-    pub(super) fn at(self, node: &'a NodeName) -> Result<Target<'a>, Refused> {
+    pub(super) fn at(self, node: &'a NodeName) -> Result<Target<'a>, Refusal> {
         let Self { action, model, now } = self;
         let mut checks = Checks::new(action);
         let members = model.members();
@@ -97,7 +97,7 @@ impl<'a> Asked<'a> {
     }
 
     /// Refuses if commands cannot reach a host.
-    pub(super) fn reached(self, host: &HostEntry) -> Result<(), Refused> {
+    pub(super) fn reached(self, host: &HostEntry) -> Result<(), Refusal> {
         let name = &host.name;
         let (reason, instead) = if self.model.takes_commands(host) {
             return Ok(());
@@ -112,11 +112,11 @@ impl<'a> Asked<'a> {
     }
 
     /// Any running member, for a change to the whole cluster.
-    pub(super) fn anywhere(self) -> Result<Target<'a>, Refused> {
+    pub(super) fn anywhere(self) -> Result<Target<'a>, Refusal> {
         self.running(None)
     }
 
-    fn running(self, wanted: Option<&NodeName>) -> Result<Target<'a>, Refused> {
+    fn running(self, wanted: Option<&NodeName>) -> Result<Target<'a>, Refusal> {
         let Self { action, model, now } = self;
         let node = self.via(None, wanted)?;
         let declared = model.inventory.nodes().find(|(_, it)| *it == node);
@@ -140,7 +140,7 @@ impl<'a> Asked<'a> {
         self,
         node: &'a NodeName,
         wanted: Option<&NodeName>,
-    ) -> Result<Target<'a>, Refused> {
+    ) -> Result<Target<'a>, Refusal> {
         let target = self.at(node)?;
         let via = self.via(Some(node), wanted)?;
         if self.model.lists(via, node, self.now).is_some() {
@@ -162,7 +162,7 @@ impl<'a> Asked<'a> {
         self,
         node: &'a NodeName,
         to: Option<&NodeName>,
-    ) -> Result<Target<'a>, Refused> {
+    ) -> Result<Target<'a>, Refusal> {
         let target = self.at(node)?;
         let joining = self.through(node, to);
         joining.map_err(|refusal| unmet(refusal, target, to))
@@ -179,7 +179,7 @@ impl<'a> Asked<'a> {
         self,
         but: Option<&NodeName>,
         wanted: Option<&NodeName>,
-    ) -> Result<&'a NodeName, Refused> {
+    ) -> Result<&'a NodeName, Refusal> {
         let Self { action, model, now } = self;
         let mut checks = Checks::new(action);
         let runs_commands = action.requirements().runs_commands();
@@ -229,7 +229,7 @@ impl<'a> Asked<'a> {
     }
 
     /// The refusal if no member besides `but` can be used.
-    fn no_member<T>(self, but: Option<&NodeName>) -> Result<T, Refused> {
+    fn no_member<T>(self, but: Option<&NodeName>) -> Result<T, Refusal> {
         let Self { action, model, now } = self;
         let mut checks = Checks::new(action);
         let failures = model.brokers.values().filter_map(Reading::failure);
@@ -321,7 +321,7 @@ impl<'a> Asked<'a> {
 
 /// The checks that need no member that answers: whether the node and each member that it could join
 /// know each other's names and share a cookie.
-fn unmet(refusal: Refused, target: Target<'_>, to: Option<&NodeName>) -> Refused {
+fn unmet(refusal: Refusal, target: Target<'_>, to: Option<&NodeName>) -> Refusal {
     let mut checks = Checks::new(target.action);
     for (_, other) in target.model.inventory.nodes() {
         if other != target.node && to.is_none_or(|to| to == other) {

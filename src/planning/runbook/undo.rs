@@ -9,7 +9,7 @@ use super::declared_bindings;
 use super::prelude::*;
 use super::request::{Expected, Proof, path};
 use crate::model::definitions::{Definitions, Object, Part};
-use crate::model::fate::route_change::Edit;
+use crate::model::message_loss::route_change::Edit;
 use crate::model::name::RunId;
 use crate::model::run_facts::Trace;
 use crate::model::vhost::{Bound, is_tap};
@@ -85,8 +85,8 @@ fn import_of_copy(purge: &Action) -> Option<Action> {
     ])
 }
 
-pub(super) fn changed_since(action: &Action, what: &str) -> Refused {
-    Refused {
+pub(super) fn changed_since(action: &Action, what: &str) -> Refusal {
+    Refusal {
         instead: Some(
             "take that change back first, or make the change that you want with its own runbook"
                 .into(),
@@ -234,7 +234,7 @@ impl<'a> WayBack<'a> {
     }
 
     /// Refuses if somebody has changed, or built on, what the run made.
-    pub fn check(&self, model: &Model, now: Moment) -> Result<(), Refused> {
+    pub fn check(&self, model: &Model, now: Moment) -> Result<(), Refusal> {
         for guard in self.guards() {
             let answer = guard.evaluate(model, now);
             if answer.verdict == Verdict::Failed {

@@ -5,10 +5,10 @@
 
 use super::prelude::*;
 use crate::invocation::drill::{DrillFault, DrillVerb};
-use crate::model::host::UnitState;
 use crate::model::inventory::Keepalived;
 use crate::model::name::ServiceName;
 use crate::model::observation::FailureKind;
+use crate::model::services::UnitState;
 use crate::model::vrrp::Daemon;
 
 const OTHER_NAME: &str = "if another service or a container runs it, name that in `services` or \

@@ -11,9 +11,9 @@ use super::effect::Kind;
 use super::prelude::*;
 use crate::model::census::Census;
 use crate::model::exposure::QueueId;
-use crate::model::fate::side_effects::qualified;
+use crate::model::message_loss::side_effects::qualified;
 use crate::model::ports::PortTest;
-use crate::model::reach::{Reach, Without};
+use crate::model::reachability::{Reach, Without};
 use crate::model::streams::StreamReport;
 use serde::{Deserialize, Serialize};
 

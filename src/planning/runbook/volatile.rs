@@ -4,7 +4,7 @@
 use super::difference::TRAFFIC;
 use super::effect::{Kind, Stake};
 use super::prelude::*;
-use crate::model::fate::side_effects::Held;
+use crate::model::message_loss::side_effects::Held;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

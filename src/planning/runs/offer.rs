@@ -29,8 +29,6 @@ pub struct PlanOffer {
 
 #[derive(Debug, Clone)]
 pub enum Origin {
-    /// A caller's own plan, which the engine cannot make again.
-    Caller,
     Request(Arc<PlanRequest>),
     Resumption(Arc<Resumption>),
 }
@@ -119,7 +117,7 @@ impl PlanOffer {
     pub fn resumption(&self) -> Option<&Resumption> {
         match &self.origin {
             Origin::Resumption(resumption) => Some(resumption),
-            Origin::Caller | Origin::Request(_) => None,
+            Origin::Request(_) => None,
         }
     }
 
@@ -134,12 +132,6 @@ impl PlanOffer {
         listed
             .chain((more > 0).then(|| format!("and {}", count(more, "more difference"))))
             .collect()
-    }
-}
-
-impl From<Proposal> for PlanOffer {
-    fn from(proposal: Proposal) -> Self {
-        Self::new(proposal, Origin::Caller)
     }
 }
 

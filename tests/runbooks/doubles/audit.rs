@@ -1,7 +1,7 @@
 //! A journal with an injected fault.
 
-use rmqtop::executor::event::{RunEvent, RunEventKind};
 use rmqtop::executor::journal::{Audit, Durability, Journal, JournalError};
+use rmqtop::runs::event::{RunEvent, RunEventKind};
 use std::io;
 use std::path::Path;
 

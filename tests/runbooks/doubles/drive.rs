@@ -6,14 +6,13 @@ use super::ends::{Ran, Resumed};
 use super::links::{Link, Watcher};
 use super::world::World;
 use crate::cluster::{Cluster, host, node};
+use crate::planning;
 use rmqtop::action::Action;
 use rmqtop::executor::Links;
 use rmqtop::executor::control::{self, Controller};
-use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use rmqtop::executor::hosts::{HostLockError, HostLocks};
 use rmqtop::executor::journal::Journal;
 use rmqtop::executor::lock::{ClusterLock, Holder};
-use rmqtop::executor::record::{RunNews, RunRecord};
 use rmqtop::executor::run::{self, Setting, run};
 use rmqtop::executor::state::StateDir;
 use rmqtop::guard::{Confirmation, Execute, Mode, Permit, needs, permit};
@@ -21,8 +20,9 @@ use rmqtop::model::name::RunId;
 use rmqtop::model::text::Shown;
 use rmqtop::remote::Operate;
 use rmqtop::remote::knock::{Knock, OverNetwork};
-use rmqtop::runbook;
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
+use rmqtop::runs::record::{RunNews, RunRecord};
 use std::sync::{Arc, Mutex};
 use tokio::sync::mpsc;
 
@@ -34,7 +34,7 @@ pub(crate) fn plan(cluster: &Cluster) -> Plan {
 /// The plan of `action`, on the cluster as it is now.
 fn planned(cluster: &Cluster, action: &Action) -> Plan {
     let now = clock();
-    runbook::plan(action, &cluster.model(now), now).unwrap()
+    planning::plan(action, &cluster.model(now), now).unwrap()
 }
 
 /// The permit for `plan`.

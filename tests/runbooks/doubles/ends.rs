@@ -2,11 +2,11 @@
 
 use super::world::World;
 use crate::cluster::Cluster;
-use rmqtop::executor::event::{RunEvent, RunOutcome, StepOutcome};
 use rmqtop::executor::journal;
-use rmqtop::executor::record::RunRecord;
 use rmqtop::executor::state::StateDir;
 use rmqtop::model::name::RunId;
+use rmqtop::runs::event::{RunEvent, RunOutcome, StepOutcome};
+use rmqtop::runs::record::RunRecord;
 use rmqtop::sim::journals::Journals;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -3,8 +3,9 @@
 
 use rmqtop::model::name::NodeName;
 use rmqtop::runbook::export;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::Plan;
 use rmqtop::runbook::question::Question;
+use rmqtop::runbook::refusal::Refusal;
 use serde_json::Value;
 use std::fmt::Write as _;
 
@@ -52,7 +53,7 @@ impl Outlines {
 
     /// Adds a refusal: its reason, and what to do instead.
     pub(crate) fn refusal(&mut self, name: &str, refusal: &Refusal) {
-        let instead = refusal.instead.as_deref().unwrap_or("nothing");
+        let instead = refusal.advice().unwrap_or("nothing");
         let reason = &refusal.reason;
         writeln!(self.0, "{name}: {reason}\n  instead: {instead}").unwrap();
     }

@@ -6,8 +6,8 @@ use super::ends::Ran;
 use super::world::{Act, Reply, World};
 use crate::cluster::{Cluster, Life};
 use rmqtop::action::Action;
-use rmqtop::executor::event::RunOutcome;
 use rmqtop::runbook::plan::Plan;
+use rmqtop::runs::event::RunOutcome;
 
 /// How many steps of `plan` have a command.
 pub(crate) fn commands(plan: &Plan) -> usize {

@@ -3,11 +3,12 @@
 
 use super::{Home, RELEASES, cluster, fixture, text_of};
 use crate::doubles::clock;
+use crate::planning;
 use rmqtop::action::{Action, RestartManner};
 use rmqtop::cli::report::Report;
 use rmqtop::findings;
+use rmqtop::runbook::export;
 use rmqtop::runbook::plan::Plan;
-use rmqtop::runbook::{self, export};
 use rstest::rstest;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -70,7 +71,7 @@ fn a_plan_has_every_field_and_can_be_read_back() {
         only: Vec::new(),
         manner: RestartManner::Service,
     };
-    let plan = runbook::plan(&action, &cluster().model(clock()), clock()).unwrap();
+    let plan = planning::plan(&action, &cluster().model(clock()), clock()).unwrap();
     let json: Value = serde_json::from_str(&export::plan_json(&plan).unwrap()).unwrap();
     assert_has_the_fields_of("plan.txt", &json);
     let mut steps = json["plan"]["steps"].as_array().unwrap().iter();

@@ -4,12 +4,12 @@
 use crate::app::App;
 use crate::app::command::Motion;
 use crate::app::effect::Effect;
-use crate::app::field::Field;
 use crate::app::list::{Filter, List};
 use crate::app::modal::palette::Entry;
 use crate::app::modal::{Modal, Scroll};
 use crate::app::msg::KeyPress;
 use crate::app::runbooks::message_browser::FilterTarget;
+use crate::app::text_field::Field;
 use crate::model::moment::Moment;
 use crokey::key;
 

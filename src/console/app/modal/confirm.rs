@@ -2,8 +2,8 @@
 //! pressed in the first half second confirm nothing.
 
 use super::super::command::Command;
-use super::super::field::{Edit, Field};
 use super::super::msg::KeyPress;
+use super::super::text_field::{Edit, Field};
 use super::{Scroll, is_deliberate};
 use crate::action::Action;
 use crate::guard::{self, Confirmation, Need};
@@ -15,7 +15,7 @@ use crate::model::name::NodeName;
 use crate::runbook::draft::Proposal;
 use crate::runbook::plan::Plan;
 use crate::runbook::summary::Summary;
-use crate::runs::offer::{Origin, PlanOffer, Resumption};
+use crate::runs::offer::{PlanOffer, Resumption};
 use crate::runs::record::{Review, RunRecord};
 use crokey::key;
 use std::sync::Arc;
@@ -51,7 +51,7 @@ pub struct Confirm {
     pub(crate) summary: Summary,
     /// Whether the background, the checks and the commands are shown too.
     pub(crate) shows_details: bool,
-    /// What the engine plans again after the confirmation.
+    /// What the engine plans again after the confirmation; `None` if a run is only closed.
     pub(crate) offer: Option<Arc<PlanOffer>>,
     /// Whether a resume would lose more than its plan named, and the operator has yet to accept that.
     pub(crate) awaits_consent: bool,
@@ -89,11 +89,6 @@ impl Demand {
 }
 
 impl Confirm {
-    /// Shows `plan`, starting now.
-    pub fn new(plan: Plan, now: Moment) -> Self {
-        Self::proposing(plan.into(), now)
-    }
-
     pub(crate) fn offering(offer: PlanOffer, model: &Model, now: Moment) -> Self {
         let confirm = match offer.review() {
             Some(review) => Self {
@@ -105,7 +100,7 @@ impl Confirm {
         let awaits_consent = offer
             .resumption()
             .is_some_and(|rest| !rest.new_losses.is_empty());
-        let offer = (!matches!(offer.origin, Origin::Caller)).then(|| Arc::new(offer));
+        let offer = Some(Arc::new(offer));
         let rule = model.restrictions.confirm;
         let node = confirm
             .plan
@@ -136,15 +131,6 @@ impl Confirm {
             .is_some_and(|node| node.as_str() == name);
         let aliases = self.aliases.iter().filter(move |_| is_node);
         aliases.map(String::as_str).chain([name])
-    }
-
-    /// Shows the remaining steps of a run; they are confirmed the same way as its plan.
-    pub fn resuming(review: Review, now: Moment) -> Self {
-        let plan = review.record.plan.clone();
-        Self {
-            purpose: Purpose::Resume(Box::new(review)),
-            ..Self::new(plan, now)
-        }
     }
 
     /// Asks whether to close a run for good; this sends nothing, so `y` is enough.

@@ -5,16 +5,15 @@ use super::super::App;
 use super::super::availability::Availability;
 use super::super::command::Command;
 use super::super::effect::Effect;
-use super::super::msg::{KeyPress, Ticket};
+use super::super::msg::KeyPress;
 use super::confirm::Confirm;
 use super::menu::Picked;
-use super::{Modal, Scroll, is_deliberate};
+use super::{Modal, is_deliberate};
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::runbook::loss::Consent;
-use crate::runbook::plan::Refusal;
 use crate::runbook::undo;
-use crate::runs::record::{Review, RunRecord};
+use crate::runs::record::RunRecord;
 use crokey::key;
 
 /// An option for an interrupted run.
@@ -140,21 +139,5 @@ impl App {
         let run = record.run;
         self.last_request = Some(Effect::Review { ticket, run });
         Vec::from_iter(self.last_request.clone())
-    }
-
-    /// Shows the remaining steps of a run, if the console is still waiting for them.
-    pub(in crate::app) fn reviewed(
-        &mut self,
-        ticket: Ticket,
-        answer: Result<Review, Refusal>,
-        now: Moment,
-    ) {
-        if !self.end_survey(ticket) {
-            return;
-        }
-        self.modals.push(match answer {
-            Ok(review) => Modal::Confirm(Box::new(Confirm::resuming(review, now))),
-            Err(refusal) => Modal::Refused(Box::new(refusal), Scroll::default()),
-        });
     }
 }

@@ -4,9 +4,9 @@
 use super::super::App;
 use super::super::availability::Availability;
 use super::super::command::{Command, CommandSpec};
-use super::super::field::{Edit, Field};
 use super::super::msg::KeyPress;
 use super::super::offers::Offer;
+use super::super::text_field::{Edit, Field};
 use super::interrupted::RunMenu;
 use super::procedure::ProcedureEntry;
 use super::{Modal, edits, is_deliberate};

@@ -2,8 +2,8 @@
 //! its reason.
 
 use super::super::command::{Command, CommandSpec, SavedAs};
-use super::super::field::{Edit, Field};
 use super::super::msg::KeyPress;
+use super::super::text_field::{Edit, Field};
 use super::menu::{NOTHING, Picked, is_named};
 use super::procedure::ProcedureEntry;
 use super::{edits, is_deliberate};

@@ -66,7 +66,7 @@ impl App {
                 self.set_filter("");
                 return Some(Vec::new());
             }
-            (Command::Open, Modal::Run(..) | Modal::Refused(..) | Modal::Advised(..)) => {
+            (Command::Open, Modal::Run(..) | Modal::Refused(..)) => {
                 self.shows_commands = !self.shows_commands;
                 return Some(Vec::new());
             }

@@ -10,9 +10,9 @@ use crate::app::msg::Ticket;
 use crate::app::notice::Tone;
 use crate::guard::{Confirmation, Execute};
 use crate::model::moment::Moment;
-use crate::runbook::fence::{Attestation, Fence};
+use crate::runbook::fence::Attestation;
 use crate::runbook::loss::Consent;
-use crate::runbook::refused::Refused;
+use crate::runbook::refusal::Refusal;
 use crate::runbook::spec::RunbookSpec;
 use crate::runs::offer::PlanOffer;
 
@@ -65,7 +65,7 @@ impl App {
     pub(in crate::app) fn planned(
         &mut self,
         ticket: Ticket,
-        answer: Result<PlanOffer, Refused>,
+        answer: Result<PlanOffer, Refusal>,
         now: Moment,
     ) -> Vec<Effect> {
         if !self.end_survey(ticket) {
@@ -91,7 +91,7 @@ impl App {
     /// Shows that the cluster is being read for `action`.
     pub(super) fn begin_survey(&mut self, action: Action, now: Moment) -> Ticket {
         let ticket = self.next_ticket();
-        self.awaited.0.clear();
+        self.awaited.clear();
         self.alternative = 0;
         self.last_planned = Some(action.clone());
         self.modals.push(Modal::Surveying(Surveying {
@@ -147,11 +147,10 @@ impl App {
             return Vec::new();
         }
         let ticket = self.begin_survey(action.clone(), now);
-        let Attestation { consent, fence } = attested.into();
-        let request = match consent {
-            _ if fence == Fence::Attested => Effect::PlanFenced { ticket, action },
-            Consent::Withheld => Effect::Plan { ticket, action },
-            Consent::Given => Effect::PlanAcceptingLoss { ticket, action },
+        let request = Effect::Plan {
+            ticket,
+            action,
+            attested: attested.into(),
         };
         self.last_request = Some(request.clone());
         vec![request]
@@ -168,11 +167,7 @@ impl App {
             |modal| matches!(modal, Modal::Confirm(confirm) if confirm.plan.action == action),
         );
         self.notice = None;
-        if let Effect::Plan { ticket, .. }
-        | Effect::PlanAcceptingLoss { ticket, .. }
-        | Effect::PlanFenced { ticket, .. }
-        | Effect::Review { ticket, .. } = &mut request
-        {
+        if let Effect::Plan { ticket, .. } | Effect::Review { ticket, .. } = &mut request {
             *ticket = self.begin_survey(action, now);
         }
         vec![request]

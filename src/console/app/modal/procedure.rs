@@ -6,9 +6,9 @@ use crate::app::App;
 use crate::app::availability::Availability;
 use crate::app::command::Command;
 use crate::app::effect::Effect;
-use crate::app::field::Field;
 use crate::app::msg::KeyPress;
 use crate::app::notice::Tone;
+use crate::app::text_field::Field;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::procedure::{Procedure, Values};
@@ -186,7 +186,7 @@ impl App {
         dialog.error = listed.procedure.as_ref().err().cloned();
         let order = if count == 0 { dialog.submit() } else { None };
         self.modals.push(Modal::Procedure(Box::new(dialog)));
-        order.into_iter().map(Effect::procedure).collect()
+        order.into_iter().map(Effect::Procedure).collect()
     }
 
     pub(super) fn procedure_key(
@@ -225,7 +225,7 @@ impl App {
         };
         dialog.is_waiting |= matches!(order, Some(Order::Start(_) | Order::Review(_)));
         self.modals.push(Modal::Procedure(dialog));
-        order.into_iter().map(Effect::procedure).collect()
+        order.into_iter().map(Effect::Procedure).collect()
     }
 
     fn checklist_key(&mut self, list: &mut Checklist, letter: char) -> Option<Order> {

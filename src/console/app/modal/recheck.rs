@@ -5,7 +5,7 @@ use super::Modal;
 use super::confirm::{Confirm, Purpose};
 use crate::app::App;
 use crate::app::effect::{Effect, Recheck};
-use crate::app::msg::Proposed;
+use crate::app::msg::Planned;
 use crate::app::notice::Tone;
 use crate::guard::{self, Confirmation};
 use crate::model::moment::Moment;
@@ -40,7 +40,7 @@ impl App {
     /// Runs the plan if it still holds; otherwise shows what has changed, or why it is refused now.
     pub(in crate::app) fn rechecked(
         &mut self,
-        Proposed { ticket, answer }: Proposed,
+        Planned { ticket, answer }: Planned,
         now: Moment,
     ) -> Vec<Effect> {
         if !self.end_survey(ticket) {

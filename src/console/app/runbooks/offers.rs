@@ -4,7 +4,7 @@
 use crate::action::{Action, Harm, Runbook};
 use crate::app::App;
 use crate::app::availability::{Availability, PAUSED};
-use crate::app::looked::MESSAGES;
+use crate::app::fetched_messages::MESSAGES;
 use crate::app::modal::form::Form;
 use crate::guard::Mode;
 use crate::model::collections::Ordered;

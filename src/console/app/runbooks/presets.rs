@@ -3,8 +3,8 @@
 
 use crate::action::Runbook;
 use crate::app::App;
-use crate::model::fate::route_trace::{DEFAULT_EXCHANGE, exchange_label};
 use crate::model::message::{Body, Message, SHOWN};
+use crate::model::message_loss::route_trace::{DEFAULT_EXCHANGE, exchange_label};
 use crate::model::moment::Moment;
 use crate::model::pairs;
 use crate::model::resource::Resource;

@@ -97,7 +97,7 @@ impl Procedures {
 const fn is_of_a_plan(modal: &Modal) -> bool {
     matches!(
         modal,
-        Modal::Surveying(_) | Modal::Confirm(_) | Modal::Refused(..) | Modal::Advised(..)
+        Modal::Surveying(_) | Modal::Confirm(_) | Modal::Refused(..)
     )
 }
 
@@ -253,7 +253,7 @@ impl App {
             "no further step starts; ctrl-c again ends a running command",
             now,
         );
-        Some(Effect::procedure(Order::Interrupt))
+        Some(Effect::Procedure(Order::Interrupt))
     }
 
     /// Opens the plan that the procedure waits for, or tells it what has become of that. `effects` are yet to be performed.
@@ -299,7 +299,7 @@ impl App {
         let order = reply
             .zip(self.procedures.active.as_mut())
             .map(|(reply, active)| active.reply(reply));
-        order.into_iter().map(Effect::procedure).collect()
+        order.into_iter().map(Effect::Procedure).collect()
     }
 
     fn plan_step(&mut self, request: Request, now: Moment) -> Vec<Effect> {
@@ -341,9 +341,6 @@ impl App {
                 planning.refusal = None;
             }
             Some(Modal::Refused(refusal, _)) => planning.refusal = Some(refusal.reason.clone()),
-            Some(Modal::Advised(advised, _)) => {
-                planning.refusal = Some(advised.refusal.reason.clone());
-            }
             _ => {}
         }
         if is_stopping {

@@ -138,10 +138,13 @@ impl App {
 
     /// What the open refusal suggests, and the index of the selected one.
     pub(crate) fn alternatives(&self) -> (Vec<Suggestion>, usize) {
-        let Some(Modal::Advised(advised, _)) = self.modals.last() else {
+        let Some(Modal::Refused(refusal, _)) = self.modals.last() else {
             return (Vec::new(), 0);
         };
-        let mut found = advised.runbooks.clone();
+        let mut found = refusal
+            .instead
+            .as_ref()
+            .map_or_default(|advice| advice.runbooks().to_vec());
         found.retain(|suggestion| self.may_plan(suggestion));
         let selected = self.alternative.checked_rem(found.len()).unwrap_or(0);
         (found, selected)

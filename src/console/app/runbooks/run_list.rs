@@ -4,7 +4,7 @@
 use crate::app::App;
 use crate::app::availability::Availability;
 use crate::app::list::Health;
-use crate::app::run::Run;
+use crate::app::run_progress::Run;
 use crate::findings::draft::Draft;
 use crate::findings::runs::RunClues;
 use crate::model::expected::Expected;

@@ -6,7 +6,7 @@ use crate::app::App;
 use crate::app::effect::Effect;
 use crate::app::focus::Pane;
 use crate::app::modal::Modal;
-use crate::app::run::Run;
+use crate::app::run_progress::Run;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::subject::Subject;

@@ -10,11 +10,11 @@ use super::super::theme::Role;
 use super::{indented, width};
 use crate::action::Harm;
 use crate::app::availability::Availability;
-use crate::app::field::Field;
 use crate::app::modal::Surveying;
 use crate::app::modal::menu::{ActionMenu, MenuRow};
 use crate::app::msg::Fit;
 use crate::app::offers::Offer;
+use crate::app::text_field::Field;
 use crate::model::format;
 use crate::model::text::Shown;
 use crate::view::summary::awaited;
@@ -275,7 +275,7 @@ pub fn surveying(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, asked: &Survey
     let inside = paint::frame(buf, at, scene, Role::Frame, title);
     let elapsed = format::stopwatch(scene.now.since(asked.since));
     let room = usize::from(inside.width).saturating_sub(elapsed.len() + 2);
-    let words = text::cut_end(&awaited(&scene.app.awaited.0), room, "...");
+    let words = text::cut_end(&awaited(&scene.app.awaited), room, "...");
     let spans = vec![
         scene.span(Role::Text, words),
         scene.span(Role::Dim, format!("  {elapsed}")),

@@ -11,7 +11,8 @@ use super::super::words;
 use super::{Lines, scrolled, width};
 use crate::app::modal::Scroll;
 use crate::model::format;
-use crate::runbook::plan::{Plan, Preflight, Refusal, Step};
+use crate::runbook::plan::{Plan, Preflight, Step};
+use crate::runbook::refusal::Refusal;
 use crate::runbook::side_effects::is_refused_for_loss;
 use crate::runbook::summary::{Summary, Topic};
 use ratatui::buffer::Buffer;
@@ -171,7 +172,7 @@ pub fn refusal(
     for line in text::wrap(&refusal.reason, room) {
         lines.push(vec![Span::styled(line, scene.bold(Role::Crit))]);
     }
-    if let Some(instead) = &refusal.instead {
+    if let Some(instead) = refusal.advice() {
         lines.push(Vec::new());
         lines.push(heading(scene, "Do this first, or instead"));
         for line in text::wrap(instead, room.saturating_sub(2)) {

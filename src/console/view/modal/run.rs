@@ -12,7 +12,7 @@ use super::super::words::{self, Mark};
 use super::{Lines, scrolled};
 use crate::app::availability::Availability;
 use crate::app::modal::Scroll;
-use crate::app::run::{Run, StopAsked};
+use crate::app::run_progress::{Run, StopAsked};
 use crate::model::format;
 use crate::runbook::plan::Step;
 use crate::runs::event::{RunOutcome, StepOutcome};
@@ -304,7 +304,7 @@ fn way_on(scene: &Scene<'_>, run: &Run, room: usize) -> Lines {
 fn facts(scene: &Scene<'_>, record: &RunRecord, room: usize) -> Lines {
     let mut lines = Lines::new();
     let at = |at: Timestamp| {
-        let at = at.to_zoned(scene.app.setup.zone.clone());
+        let at = at.to_zoned_datetime(scene.app.setup.zone.clone());
         at.strftime("%Y-%m-%d %H:%M:%S").to_string()
     };
     let words = format!("started by {} at {}", record.who, at(record.started));

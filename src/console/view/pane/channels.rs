@@ -12,7 +12,7 @@ use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::{Health, Value};
-use crate::model::client::{ChannelRow, Route};
+use crate::model::connections::{ChannelRow, Route};
 use crate::model::format;
 use crate::model::identity::Identity;
 use crate::model::moment::Moment;

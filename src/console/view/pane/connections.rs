@@ -14,7 +14,7 @@ use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::Health;
 use crate::model::Model;
-use crate::model::client::{ConnectionRow, Route};
+use crate::model::connections::{ConnectionRow, Route};
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;

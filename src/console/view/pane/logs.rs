@@ -162,8 +162,8 @@ fn remarks(scene: &Scene<'_>) -> Vec<String> {
 /// The time of day; with the day if it is not today, because then seconds do not matter.
 fn time(row: &Arc<LogRow>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let zone = &scene.app.setup.zone;
-    let at = row.entry.at.to_zoned(zone.clone());
-    let is_today = at.date() == scene.at.wall.to_zoned(zone.clone()).date();
+    let at = row.entry.at.to_zoned_datetime(zone.clone());
+    let is_today = at.date() == scene.at.wall.to_zoned_datetime(zone.clone()).date();
     let format = if is_today { "%H:%M:%S" } else { "%b %d %H:%M" };
     vec![scene.span(Role::Dim, at.strftime(format).to_string())]
 }
@@ -214,7 +214,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
         Some(
             row.entry
                 .at
-                .to_zoned(zone)
+                .to_zoned_datetime(zone)
                 .strftime("%F %T%.f %:z")
                 .to_string(),
         ),

@@ -13,9 +13,9 @@ use super::super::theme::Role;
 use super::{PaneSpec, titled};
 use crate::app::App;
 use crate::app::command::CommandSpec;
+use crate::app::fetched_messages::MESSAGES;
 use crate::app::focus::Pane;
 use crate::app::list::{Choice, Health, Value};
-use crate::app::looked::MESSAGES;
 use crate::model::format;
 use crate::model::message::{Death, Message, SHOWN};
 use crate::model::moment::Moment;
@@ -288,7 +288,7 @@ fn add_death(page: &mut Page<'_>, death: &Death) {
     let zone = page.scene.app.setup.zone.clone();
     let at = death
         .at
-        .map(|at| at.to_zoned(zone).strftime("%F %T").to_string());
+        .map(|at| at.to_zoned_datetime(zone).strftime("%F %T").to_string());
     page.figure("first at", at);
     let exchange = if death.exchange.is_empty() {
         "(default)"

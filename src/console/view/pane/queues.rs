@@ -263,7 +263,7 @@ pub(super) fn ready(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
 
 /// The cheaper lists show only whether a queue withholds any message.
 fn delayed(row: &QueueRow) -> Option<u64> {
-    let withheld = crate::model::fate::topology::Contents(row.figures()).withheld();
+    let withheld = crate::model::message_loss::topology::Contents(row.figures()).withheld();
     row.delayed().or(withheld.filter(|count| *count == 0))
 }
 

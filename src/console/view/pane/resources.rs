@@ -18,7 +18,7 @@ use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
 use crate::model::resource::{
-    ALL_RESOURCES, Cell, Resource, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
+    Cell, RESOURCES, Resource, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
 };
 use crate::model::subject::Subject;
 use jiff::Timestamp;
@@ -40,7 +40,7 @@ pub(super) struct Of<const R: usize>;
 
 impl<const R: usize> Of<R> {
     #[expect(clippy::indexing_slicing, reason = "checked when it is compiled")]
-    const SPEC: &'static ResourceSpec = &ALL_RESOURCES[R];
+    const SPEC: &'static ResourceSpec = &RESOURCES[R];
 
     const KEYS: &'static [&'static str] = if matches!(Self::SPEC.kind, Resource::Exchanges) {
         &["ctrl-e"]
@@ -79,7 +79,7 @@ impl<const R: usize> Of<R> {
 /// The column with this index, or the first column if the resource has fewer.
 #[expect(clippy::indexing_slicing, reason = "checked when it is compiled")]
 const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
-    let fields = ALL_RESOURCES[R].fields;
+    let fields = RESOURCES[R].fields;
     let field = fields[if C < fields.len() { C } else { 0 }];
     #[expect(clippy::cast_possible_truncation, reason = "a heading has few letters")]
     let heading = field.title.len() as u16;
@@ -158,7 +158,7 @@ fn words(cell: &Cell, shape: Shape, scene: &Scene<'_>) -> Option<String> {
         Cell::Unknown => None,
         Cell::Word(word) => Some(word.to_string()),
         Cell::Figure(figure) if shape == Shape::Times => {
-            let at = time(*figure)?.to_zoned(scene.app.setup.zone.clone());
+            let at = time(*figure)?.to_zoned_datetime(scene.app.setup.zone.clone());
             Some(at.strftime("%F %H:%M").to_string())
         }
         // A limit of -1 allows any number, and one of 0 allows none.

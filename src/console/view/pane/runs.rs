@@ -16,8 +16,8 @@ use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::{Health, Value};
-use crate::app::run::Run;
-use crate::app::runs;
+use crate::app::run_list;
+use crate::app::run_progress::Run;
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
@@ -173,7 +173,7 @@ impl Listing for Runs {
 
     fn health(row: &RunRow<'_>) -> Health {
         match row.journal {
-            Journal::Run(run) => runs::health(run),
+            Journal::Run(run) => run_list::health(run),
             Journal::Procedure(record) => Health::of(record.closed().is_some()),
         }
     }
@@ -189,7 +189,7 @@ impl Listing for Runs {
 
     fn text(row: &RunRow<'_>, text: &mut String) {
         text.push_str(&match row.journal {
-            Journal::Run(run) => runs::words(row.id, run),
+            Journal::Run(run) => run_list::words(row.id, run),
             Journal::Procedure(record) => [row.id.to_string(), record.heading(), record.who.clone(), record.standing()].join(" "),
         });
     }
@@ -276,7 +276,7 @@ fn undo(row: &RunRow<'_>) -> &'static str {
 fn started(row: &RunRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let zone = &scene.app.setup.zone;
     let at = row.facts().map(|record| {
-        let at = record.started.to_zoned(zone.clone());
+        let at = record.started.to_zoned_datetime(zone.clone());
         at.strftime("%Y-%m-%d %H:%M").to_string()
     });
     scene.word(Role::Dim, at)

@@ -126,7 +126,7 @@ fn coverage(scene: &Scene<'_>) -> String {
 }
 
 fn time(row: &Entry, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let at = row.at.wall.to_zoned(scene.app.setup.zone.clone());
+    let at = row.at.wall.to_zoned_datetime(scene.app.setup.zone.clone());
     vec![scene.span(Role::Dim, at.strftime("%H:%M:%S").to_string())]
 }
 

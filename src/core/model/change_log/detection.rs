@@ -3,9 +3,9 @@
 use super::topology::{self, Topology, Verb};
 use super::{Change, ChangeKind, ChangeLog, PolicyKind, Switch};
 use crate::model::Model;
-use crate::model::balancer::{BalancerReport, ServerStatus};
 use crate::model::broker::{Policy, QueueRow};
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
+use crate::model::haproxy_stats::{BalancerReport, ServerStatus};
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;

@@ -5,7 +5,7 @@ use crate::model::Model;
 use crate::model::broker::QueueRow;
 use crate::model::catalog::Catalog;
 use crate::model::collections::IntoTree;
-use crate::model::fate::detour::DETOUR;
+use crate::model::message_loss::detour::DETOUR;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::node::NodeState;

@@ -3,7 +3,7 @@
 use super::{ClientError, LogGap, ReadLog, groups_of, repeating, series};
 use crate::model::Model;
 use crate::model::broker::QueueFigures;
-use crate::model::client::ConnectionRow;
+use crate::model::connections::ConnectionRow;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::span::State;

@@ -2,12 +2,12 @@
 //! and whether anything may be concluded from it now.
 
 use crate::model::Model;
-use crate::model::host::CanaryReport;
 use crate::model::inventory::Inventory;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceId, SourceKind};
 use crate::model::reading::ByHost;
+use crate::model::services::CanaryReport;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;

@@ -6,11 +6,11 @@ mod pending;
 pub use pending::PendingFault;
 
 use crate::model::Model;
-use crate::model::balancer::{Backend, ServerRow};
 use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::haproxy_stats::{Backend, ServerRow};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
-use crate::model::path::Destination;
+use crate::model::server_mapping::Destination;
 use crate::model::source::config_files::{ConfigFile, ConfigKind};
 use crate::model::source::settings::SettingsReport;
 use crate::syntax::haproxy::Line;
@@ -223,7 +223,7 @@ impl Model {
         let mut ports = self.file_facts.0.get(on)?.check_ports.iter();
         let (.., port) = ports
             .find(|(proxy, name, _)| proxy == backend.name.raw() && name == server.name.raw())?;
-        Some(*port).filter(|it| Some(*it) != crate::model::path::port_of(server))
+        Some(*port).filter(|it| Some(*it) != crate::model::server_mapping::port_of(server))
     }
 
     /// The server lines of haproxy.cfg: backend, server, and destination.
@@ -282,7 +282,7 @@ impl Model {
         if self.expects_proxy_header(host)? == *sends || backend.is_http() {
             return None;
         }
-        let port = crate::model::path::port_of(server);
+        let port = crate::model::server_mapping::port_of(server);
         let is_amqp = port
             .zip(self.amqp_ports(node))
             .is_none_or(|(port, ports)| ports.contains(&port));

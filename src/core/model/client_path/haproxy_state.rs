@@ -2,14 +2,14 @@
 //! statistics, systemd, its page, its host. Also decides whether clients use it.
 
 use crate::model::Model;
-use crate::model::balancer::BalancerReport;
-use crate::model::host::UnitState;
+use crate::model::haproxy_stats::BalancerReport;
 use crate::model::inventory::HostEntry;
 use crate::model::log::Program;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::Liveness;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
+use crate::model::services::UnitState;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::IpAddr;
@@ -342,8 +342,8 @@ impl Model {
 #[cfg(test)]
 mod tests {
     use super::{BalancerState, ClientPort, Evidence, Sign, Vip};
-    use crate::model::host::UnitState;
     use crate::model::observation::FailureKind;
+    use crate::model::services::UnitState;
 
     const NONE: Evidence<'_> = Evidence {
         sign: Sign::None,

@@ -2,9 +2,9 @@
 //! brokers are left behind it.
 
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, Entrance, ServerRow};
 use crate::model::canary::{CanaryPath, Greeting};
-use crate::model::front::BalancerState;
+use crate::model::haproxy_state::BalancerState;
+use crate::model::haproxy_stats::{Backend, BalancerReport, Entrance, ServerRow};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
@@ -359,7 +359,7 @@ impl Model {
         now: Moment,
     ) -> Reach {
         let entrances = report.entrances(backend.name.raw());
-        let shut = |door: &&crate::model::balancer::Frontend| {
+        let shut = |door: &&crate::model::haproxy_stats::Frontend| {
             matches!(door.entrance(), Entrance::Closed | Entrance::Full)
         };
         if !entrances.is_empty() && entrances.iter().all(shut) {

@@ -2,11 +2,11 @@
 //! `reachability` says whether clients could connect in it.
 
 use crate::model::Model;
-use crate::model::balancer::{Backend, ServerRow};
+use crate::model::haproxy_stats::{Backend, ServerRow};
 use crate::model::moment::Moment;
 use crate::model::name::{HaproxyName, HostName, NodeName};
 use crate::model::node::NodeState;
-use crate::model::reach::Without;
+use crate::model::reachability::Without;
 use crate::model::subject::Subject;
 use crate::model::vip::takeover::{Failing, Takeover};
 use crate::model::vrrp::Preempts;

@@ -10,12 +10,12 @@ pub(crate) use listeners::Destination;
 pub use listeners::{Protocol, SideServer};
 
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, ServerRow};
 use crate::model::broker::Listener;
-use crate::model::host::AddressReport;
+use crate::model::haproxy_stats::{Backend, BalancerReport, ServerRow};
 use crate::model::inventory::{AmqpTls, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
+use crate::model::services::AddressReport;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};

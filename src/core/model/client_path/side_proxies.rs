@@ -2,13 +2,13 @@
 //! Used by findings, `what-if` and the effects of plans.
 
 use crate::model::Model;
-use crate::model::balancer::Backend;
+use crate::model::haproxy_stats::Backend;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
-use crate::model::path::{Protocol, port_of};
 use crate::model::ports::ClientPort;
-use crate::model::reach::{Reach, Without};
+use crate::model::reachability::{Reach, Without};
 use crate::model::scenario::Scenario;
+use crate::model::server_mapping::{Protocol, port_of};
 
 /// A backend with side servers, on one load balancer.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 //! the plugins that come with RabbitMQ. Sources: the schemas and `plugins.mk` of the last release of each
 //! series, and the release notes. `tests/schemas/check` compares the rows with the schemas.
 
-use crate::model::series::Series;
+use crate::model::upgrade_paths::Series;
 
 /// What a series does with a setting.
 #[derive(Debug, Clone, Copy)]

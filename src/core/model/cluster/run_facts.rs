@@ -3,15 +3,15 @@
 
 use crate::model::Model;
 use crate::model::alarm::AlarmLimit;
-use crate::model::balancer::ServerRow;
 use crate::model::change_log::ChangeKind;
 use crate::model::format::age;
-use crate::model::front::Front;
-use crate::model::host::UnitState;
+use crate::model::haproxy_state::Front;
+use crate::model::haproxy_stats::ServerRow;
 use crate::model::moment::Moment;
 use crate::model::name::{HaproxyName, HostName, NodeName, RunId, VhostName};
 use crate::model::node::{NodeState, NodeView};
 use crate::model::policy::PolicyName;
+use crate::model::services::UnitState;
 use crate::model::text::Shown;
 use crate::model::vrrp::Daemon;
 use crate::model::words::and;

@@ -2,8 +2,8 @@
 //! what the journal of this machine recorded. Plain data; `runbook` decides who must start first.
 
 use crate::model::broker::{MetadataStore, Version};
-use crate::model::host::UnitState;
 use crate::model::name::{NodeName, QueueName};
+use crate::model::services::UnitState;
 use crate::model::text::Shown;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

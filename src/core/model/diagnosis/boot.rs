@@ -4,9 +4,9 @@
 
 use super::errors::{Attempt, excerpt};
 use super::{Diagnosis, Startup, obstacles};
+use crate::model::boot_faults::StartFault;
 use crate::model::log::Program;
 use crate::model::source::start_report::{Failure, Inspection};
-use crate::model::start::StartFault;
 use crate::model::text::Shown;
 use crate::model::words::and;
 

@@ -2,9 +2,9 @@
 
 use super::errors::Attempt;
 use super::{Diagnosis, Repair, Startup};
+use crate::model::boot_faults::StartFault;
 use crate::model::broker::MetadataStore;
 use crate::model::escape::shell;
-use crate::model::start::StartFault;
 use crate::model::text::Shown;
 
 /// What Ra, dets, Mnesia and RabbitMQ say about a file that they cannot parse.

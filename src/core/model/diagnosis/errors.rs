@@ -4,11 +4,11 @@
 
 use super::damage::{DAMAGE, damaged};
 use super::{Diagnosis, Repair, Startup, boot, obstacles};
-use crate::model::front::Front;
+use crate::model::boot_faults::StartFault;
+use crate::model::haproxy_state::Front;
 use crate::model::log::Program;
 use crate::model::source::config_check::Fit;
 use crate::model::source::start_report::{Failure, Flag, Inspection};
-use crate::model::start::StartFault;
 use crate::model::text::Shown;
 
 /// How many characters of an error are shown.

@@ -2,13 +2,13 @@
 
 use super::{Diagnosis, Repair, boot, errors};
 use crate::model::Model;
+use crate::model::boot_faults::StartFault;
 use crate::model::client_errors::between;
 use crate::model::inventory::{Access, HostEntry, Keepalived, ServiceNames};
 use crate::model::log::Program;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::source::start_report::{Failure, Inspection};
-use crate::model::start::StartFault;
 use crate::model::text::Shown;
 
 /// Errors that several faults share, which only the host could tell apart. Each has its reason and its remedy.

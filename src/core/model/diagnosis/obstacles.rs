@@ -2,13 +2,13 @@
 //! what `lint` knows where that check cannot run, and space, owners and names.
 
 use super::{Diagnosis, Startup};
+use crate::model::boot_faults::StartFault;
 use crate::model::escape::shell;
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::log::Program;
 use crate::model::observation::SourceKind;
 use crate::model::source::config_check::Fit;
 use crate::model::source::start_report::{Flag, Inspection, Rejection, RejectionKind, Space};
-use crate::model::start::StartFault;
 use crate::model::text::Shown;
 use crate::model::{Model, format};
 use crate::syntax::rabbitmq::{self, values};

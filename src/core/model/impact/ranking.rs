@@ -3,8 +3,8 @@
 
 use crate::model::broker::QueueRow;
 use crate::model::collections::Ordered;
-use crate::model::fate::side_effects::qualified;
 use crate::model::list::Tally;
+use crate::model::message_loss::side_effects::qualified;
 use crate::model::name::QueueName;
 use std::cmp::Reverse;
 use std::fmt;

@@ -5,7 +5,7 @@ mod spellings;
 use crate::model::values;
 use jiff::civil::{Date, Time, Weekday};
 use jiff::tz::AmbiguousOffset;
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 
@@ -53,10 +53,14 @@ impl Window {
     }
 
     /// Without a start it is a day long. Times are in the zone of `now`, unless they name one.
-    pub fn parse(since: Option<&str>, until: Option<&str>, now: &Zoned) -> Result<Self, TimeError> {
+    pub fn parse(
+        since: Option<&str>,
+        until: Option<&str>,
+        now: &ZonedDateTime,
+    ) -> Result<Self, TimeError> {
         let present = now.timestamp();
         let shown = |at: Timestamp| {
-            at.to_zoned(now.time_zone().clone())
+            at.to_zoned_datetime(now.time_zone().clone())
                 .strftime("%F %T %Z")
                 .to_string()
         };
@@ -91,11 +95,11 @@ impl Window {
     }
 
     /// Such as `from Jan 2 22:00 to Jan 3 06:00 CET`. Each end can be typed again.
-    pub fn describe(self, now: &Zoned) -> String {
+    pub fn describe(self, now: &ZonedDateTime) -> String {
         let is_old = now.timestamp().duration_since(self.since) > DAY * 300;
         let format = if is_old { "%F %H:%M" } else { "%b %-d %H:%M" };
         let [since, until] =
-            [self.since, self.until].map(|at| at.to_zoned(now.time_zone().clone()));
+            [self.since, self.until].map(|at| at.to_zoned_datetime(now.time_zone().clone()));
         format!(
             "from {} to {} {}",
             since.strftime(format),
@@ -121,7 +125,7 @@ impl Window {
     }
 }
 
-fn parse_time(typed: &str, edge: Edge, now: &Zoned) -> Result<Timestamp, TimeError> {
+fn parse_time(typed: &str, edge: Edge, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
     let text = spellings::normalise(typed, matches!(edge, Edge::End(_)), now);
     let unknown = || TimeError::Unknown(typed.to_owned());
     if text == "now" {
@@ -175,7 +179,7 @@ fn parse_time(typed: &str, edge: Edge, now: &Zoned) -> Result<Timestamp, TimeErr
     }
 }
 
-fn day_of(time: Time, edge: Edge, now: &Zoned) -> Option<Date> {
+fn day_of(time: Time, edge: Edge, now: &ZonedDateTime) -> Option<Date> {
     let local = |at| now.time_zone().to_datetime(at);
     match edge {
         Edge::Start(limit) if time <= local(limit).time() => Some(local(limit).date()),
@@ -262,7 +266,7 @@ mod tests {
         let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
         let now = jiff::civil::date(2026, 10, 26)
             .at(9, 0, 0, 0)
-            .to_zoned(zone.clone())
+            .to_zoned_datetime(zone.clone())
             .unwrap();
         let told = match Window::parse(Some(since), until, &now) {
             Ok(window) => [window.since, window.until]

@@ -8,7 +8,7 @@ use crate::model::list::Page;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::observation::SourceKind;
-use crate::model::reach::Without;
+use crate::model::reachability::Without;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;

@@ -1,7 +1,7 @@
 //! What a plan that disrupts something must know beyond the usual survey: how every queue was
 //! declared, who consumes from it, and which shovels and federation links depend on it.
 
-use crate::model::client::Ends;
+use crate::model::connections::Ends;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::queue::report::QueueReport;
 use crate::model::text::Shown;

@@ -3,8 +3,8 @@
 
 use super::family;
 use crate::model::Model;
-use crate::model::client::{ConnectionRow, Ends};
 use crate::model::collections::IntoTree;
+use crate::model::connections::{ConnectionRow, Ends};
 use crate::model::moment::Moment;
 use crate::model::resource::{Cell, Resource, ResourcePage};
 use crate::model::text::Shown;

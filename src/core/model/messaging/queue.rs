@@ -2,12 +2,10 @@
 //! details that are queried for a single queue only.
 
 pub mod depths;
-pub mod deserted;
 pub mod drain;
 pub mod looping;
 pub mod report;
 pub mod settings;
-pub mod stalled;
 
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType};

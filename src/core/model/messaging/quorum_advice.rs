@@ -3,13 +3,13 @@
 use crate::model::Model;
 use crate::model::collections::IntoTree;
 use crate::model::declarations::Encoded;
-use crate::model::fate::conversion::{Conversion, Rules};
-use crate::model::fate::migration::{
+use crate::model::format::bytes;
+use crate::model::message_loss::conversion::{Conversion, Rules};
+use crate::model::message_loss::migration::{
     Original, PastMigration, QueueMigration, SHORT_EXPIRY, holding, is_auxiliary,
 };
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::{Queue, Topology};
-use crate::model::format::bytes;
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::{Queue, Topology};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::SourceKind;

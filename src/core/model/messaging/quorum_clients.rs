@@ -4,7 +4,7 @@
 
 use crate::model::Model;
 use crate::model::collections::IntoTree;
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::topology::Queue;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::releases::Feature;

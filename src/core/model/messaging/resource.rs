@@ -195,7 +195,7 @@ const NOTHING: &str = "RabbitMQ 3.10 or later";
 
 /// Every kind, in the order of `Resource`.
 #[rustfmt::skip]
-pub static ALL_RESOURCES: &[ResourceSpec] = &[
+pub static RESOURCES: &[ResourceSpec] = &[
     ResourceSpec {
         kind: Resource::Exchanges, name: "exchanges", title: "Exchanges", path: "exchanges", needs: NOTHING, holds: Holds::Them,
         doc: "Every exchange, with its incoming messages.",
@@ -364,15 +364,10 @@ pub static ALL_RESOURCES: &[ResourceSpec] = &[
     },
 ];
 
-/// The kinds of the first release; `Resource::spec` has the later ones too.
-pub static RESOURCES: [ResourceSpec; 13] =
-    *ALL_RESOURCES.first_chunk().expect("rows are only appended");
-
 impl Resource {
     /// Its row of the table.
     pub fn spec(self) -> &'static ResourceSpec {
-        let [first, ..] = &RESOURCES;
-        ALL_RESOURCES.get(self as usize).unwrap_or(first)
+        RESOURCES.get(self as usize).expect("each kind has a row")
     }
 }
 
@@ -462,18 +457,18 @@ impl ResourceSpec {
 
 #[cfg(test)]
 mod tests {
-    use super::{ALL_RESOURCES, Resource, Well};
+    use super::{RESOURCES, Resource, Well};
     use strum::VariantArray;
 
     #[test]
     fn resource_table_is_in_variant_order() {
-        let kinds: Vec<Resource> = ALL_RESOURCES.iter().map(|spec| spec.kind).collect();
+        let kinds: Vec<Resource> = RESOURCES.iter().map(|spec| spec.kind).collect();
         assert_eq!(kinds, Resource::VARIANTS);
     }
 
     #[test]
     fn key_and_state_columns_exist_and_do_not_overlap() {
-        for spec in ALL_RESOURCES {
+        for spec in RESOURCES {
             let states = match spec.well {
                 Well::Always => vec![],
                 Well::In(id, _) => vec![id],

@@ -2,8 +2,8 @@
 //! answer shows a trend, so `check` sees what the console sees.
 
 use crate::model::broker::{QueueRow, QueueType};
-use crate::model::fate::settings::Settings;
 use crate::model::identity::{Identity, Login};
+use crate::model::message_loss::settings::Settings;
 use crate::model::moment::Moment;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::observation::SourceKind;

@@ -144,7 +144,7 @@ impl Part {
 impl Model {
     /// Whether the lists are short enough to be read without the operator's asking.
     pub fn is_usage_cheap(&self, now: Moment) -> bool {
-        !self.counts_apart && self.connection_count(now) <= Some(crate::model::client::FEW)
+        !self.counts_apart && self.connection_count(now) <= Some(crate::model::connections::FEW)
     }
 }
 

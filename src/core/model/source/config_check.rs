@@ -2,7 +2,7 @@
 //! would refuse its files must not be stopped or reloaded.
 
 use super::{Payload, Script};
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::text::Shown;
 use crate::scripts::read::CONFIG_CHECK;
 use serde::{Deserialize, Serialize};

@@ -3,9 +3,9 @@
 
 use super::{Payload, Script};
 use crate::model::broker::{MetadataStore, Version};
-use crate::model::host::UnitState;
 use crate::model::name::NodeName;
 use crate::model::releases::Feature;
+use crate::model::services::UnitState;
 use crate::model::shutdown::{DataDirectory, NodeFiles, Patience};
 use crate::model::text::Shown;
 use crate::scripts::read::NODE_FILES;

@@ -13,41 +13,38 @@ use super::start_report::StartReport;
 use crate::model::activity::Activity;
 use crate::model::alarm::Alarm;
 use crate::model::api_object::ObjectReport;
-use crate::model::balancer::BalancerReport;
 use crate::model::broker::{
-    ApiUser, BrokerReport, InsideReport, MessageTotals, MetadataStoreReport, NodeStatus, Policy,
-    PolicyView, QueuePage,
+    ApiUser, Backlog, BrokerReport, InsideReport, MessageTotals, MetadataStoreReport, NodeStatus,
+    Policy, PolicyView, QueuePage,
 };
-use crate::model::client::{ChannelPage, ConnectionPage};
 use crate::model::client_errors::GivenLog;
-use crate::model::data::DataReport;
+use crate::model::connections::{ChannelPage, ConnectionPage};
+use crate::model::data_directory::DataReport;
 use crate::model::definitions::Definitions;
 use crate::model::firewall::FirewallReport;
 use crate::model::flow::FlowReport;
 use crate::model::haproxy_counters::Counters;
-use crate::model::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
+use crate::model::haproxy_stats::BalancerReport;
 use crate::model::impact::QuorumVerdict;
 use crate::model::limits::LimitReport;
 use crate::model::links::LinkReport;
 use crate::model::log::Logs;
-use crate::model::name::NodeName;
-use crate::model::name::VhostName;
+use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::node_release::{DataSpace, NodeRelease};
 use crate::model::queue::depths::SweptBy;
-use crate::model::queue::deserted::DesertedQueues;
-use crate::model::queue::looping::LoopingQueues;
 use crate::model::queue::report::QueueReport;
-use crate::model::queue::stalled::StalledQueues;
 use crate::model::reading::{ByHost, OfFew, Reading};
-use crate::model::refusals::Refused;
+use crate::model::refused_logins::Refused;
 use crate::model::replicas::{ReplicaFolder, ReplicaReport};
 use crate::model::resource::ResourcePage;
+use crate::model::services::{AddressReport, CanaryReport, NameReport, ServiceReport};
 use crate::model::shutdown::NodeFiles;
 use crate::model::streams::StreamReport;
 use crate::model::sudo::Sudoer;
 use crate::model::text::Shown;
 use crate::model::vhost::VhostReport;
 use crate::model::vrrp::VrrpReport;
+use std::collections::BTreeMap;
 
 /// The latest answer to every query: one per host, or one for the whole cluster.
 #[derive(Debug, Clone, Default)]
@@ -66,12 +63,8 @@ pub struct Readings {
     pub queues_are_well: bool,
     /// How many working queues of a very long list the last sweep did not cover.
     pub queues_uncounted: usize,
-    /// Queues that have grown since their consumers left, by the brokers' last samples.
-    pub deserted: DesertedQueues,
-    /// Queues that only redeliver, by the same samples.
-    pub looping: LoopingQueues,
-    /// Queues whose consumers take no more messages, by the same samples.
-    pub stalled: StalledQueues,
+    /// The queues that are deserted or stalled, by the brokers' last samples.
+    pub backlogs: BTreeMap<(VhostName, QueueName), Backlog>,
     /// Whether there are too many queues to keep all their metrics up to date.
     pub counts_apart: bool,
     /// Where the latest on-demand message count of a very long queue list came from.

@@ -3,8 +3,8 @@
 use super::usual::{SSH, secs};
 use super::{Cost, Demand, Payload, Scope, SourceKind, SourceSpec};
 use crate::model::Model;
-use crate::model::client::{Ends, parse_address};
 use crate::model::collections::Ordered;
+use crate::model::connections::{Ends, parse_address};
 use crate::model::moment::Moment;
 use crate::model::observation::Observation;
 use serde::{Deserialize, Serialize};

@@ -15,7 +15,7 @@ use crate::model::aim::Rmqtop;
 use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::model::subject::Subject;
 use crate::runbook::advice::Suggestion;
 use std::collections::BTreeSet;

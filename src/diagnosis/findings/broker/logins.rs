@@ -4,7 +4,7 @@ use crate::findings::draft::{Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
 use crate::model::format::age;
 use crate::model::moment::Moment;
-use crate::model::refusals::Refusals;
+use crate::model::refused_logins::Refusals;
 use crate::model::source::admission::denial::Reason;
 use crate::model::words::and;
 use std::time::Duration;

@@ -14,7 +14,7 @@ use crate::model::Model;
 use crate::model::applications::ApplicationName;
 use crate::model::broker::QueueRow;
 use crate::model::collections::IntoTree;
-use crate::model::fate::settings::Overflow;
+use crate::model::message_loss::settings::Overflow;
 
 use crate::model::format::{age, rate};
 use crate::model::moment::Moment;

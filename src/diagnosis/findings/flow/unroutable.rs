@@ -205,7 +205,7 @@ fn of_exchange(
 ) -> Option<Draft> {
     let lost = Some(lost_at(flow, exchange, all)).filter(|lost| *lost > 0)?;
 
-    let name = crate::model::fate::route_trace::exchange_label(exchange.name.raw());
+    let name = crate::model::message_loss::route_trace::exchange_label(exchange.name.raw());
     let (severity, cause) = judge(flow, exchange, lost);
     let rises = flow
         .unrouted

@@ -13,13 +13,13 @@ use crate::findings::draft::{
 };
 use crate::findings::next::service_runbook;
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, Left};
-use crate::model::front::{BalancerState, Front};
-use crate::model::host::UnitState;
+use crate::model::haproxy_state::{BalancerState, Front};
+use crate::model::haproxy_stats::{Backend, BalancerReport, Left};
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceKind};
+use crate::model::services::UnitState;
 use crate::model::subject::Subject;
 use crate::model::vip::VipView;
 use crate::model::words::and;

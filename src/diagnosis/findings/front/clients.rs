@@ -4,8 +4,8 @@
 use crate::action::Runbook;
 use crate::findings::draft::{Check, Draft, Rule, Severity, define_check};
 use crate::model::Model;
-use crate::model::client::{ConnectionRow, Route};
 use crate::model::collections::IntoTree;
+use crate::model::connections::{ConnectionRow, Route};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;

@@ -7,7 +7,7 @@ use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::observation::SourceKind;
-use crate::model::path::Placed;
+use crate::model::server_mapping::Placed;
 use crate::model::words::and;
 
 pub(in crate::findings) const CHECK: Check = define_check! {

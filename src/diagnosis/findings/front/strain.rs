@@ -4,10 +4,10 @@
 use crate::findings::broker::restart::recent_start;
 use crate::findings::draft::{Check, Draft, Rule, Severity, define_check};
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, ServerRow, ServerStatus};
 use crate::model::collections::Ordered;
 use crate::model::format::{age, rate};
 use crate::model::haproxy_counters::{Counted, Counter, SPAN};
+use crate::model::haproxy_stats::{Backend, BalancerReport, ServerRow, ServerStatus};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::observation::SourceKind;

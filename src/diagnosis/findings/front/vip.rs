@@ -10,7 +10,7 @@ use crate::action::Runbook;
 use crate::findings::broker::member;
 use crate::findings::draft::{Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
-use crate::model::front::{BalancerState, Front};
+use crate::model::haproxy_state::{BalancerState, Front};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::node::Liveness;

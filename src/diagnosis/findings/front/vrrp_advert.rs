@@ -3,7 +3,7 @@
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
 use crate::findings::next::service_runbook;
 use crate::model::Model;
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;

@@ -7,10 +7,10 @@ use crate::advice;
 use crate::findings::draft::{Cause, Draft, Remedy, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
-use crate::model::host::{Found, Met};
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::observation::SourceKind;
+use crate::model::services::{Found, Met};
 use crate::model::words::and;
 use std::net::IpAddr;
 

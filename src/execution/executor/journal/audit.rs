@@ -1,8 +1,8 @@
 //! What a run records its events through.
 
 use super::{Durability, JournalError};
-use crate::executor::event::RunEvent;
 use crate::model::message::{Looked, Tapped};
+use crate::runs::event::RunEvent;
 use std::path::Path;
 
 /// Where a run records what it does.

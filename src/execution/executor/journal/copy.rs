@@ -2,11 +2,11 @@
 //! and how a copy becomes the journal of this machine.
 
 use super::{JournalError, load, parse, path_of};
-use crate::executor::event::{RunEvent, RunEventKind};
 use crate::executor::lock::Holder;
 use crate::executor::state::StateDir;
 use crate::model::name::RunId;
 use crate::model::text::Shown;
+use crate::runs::event::{RunEvent, RunEventKind};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;

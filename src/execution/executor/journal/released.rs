@@ -1,7 +1,7 @@
 //! Owns the differences between an event and its text in the journals of earlier releases. An old text
 //! is migrated as it is read; the file never changes, so its checksums and its copies stay valid.
 
-use crate::executor::event::{RunEvent, RunEventKind};
+use crate::runs::event::{RunEvent, RunEventKind};
 use serde_json::{Value, json};
 
 /// The fields of a step that hold questions.

@@ -1,13 +1,13 @@
 //! Owns the capture of VRRP adverts during a drill, on a host that does not fail. They show what
 //! keepalived told its peers, beside what clients noticed.
 
-use crate::executor::event::Noticed;
 use crate::invocation::Read;
 use crate::model::mode::MayProbe;
 use crate::model::moment::Moment;
 use crate::model::source::adverts::Advert;
 use crate::remote::Operate;
 use crate::runbook::plan::Capture;
+use crate::runs::event::Noticed;
 use std::sync::Arc;
 use tokio::sync::mpsc::{Sender, UnboundedSender};
 

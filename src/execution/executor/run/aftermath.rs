@@ -4,13 +4,13 @@
 use super::command::{AFTERMATH, COUNTED, replaces_data};
 use super::words::{may_still_run, still_runs};
 use super::{Earlier, Run};
-use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::haproxy::SetServer;
 use crate::invocation::keep::UnitName;
 use crate::invocation::messages::MessageCall;
 use crate::invocation::{Change, ServiceVerb};
 use crate::remote::outcome::{CommandOutcome, Leftover};
 use crate::runbook::plan::Step;
+use crate::runs::event::{RunEventKind, StepOutcome};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;

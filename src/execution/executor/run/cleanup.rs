@@ -5,9 +5,9 @@ use super::Run;
 use super::command::is_clean;
 use super::words::end_words;
 use crate::executor::control::Stop;
-use crate::executor::event::StepOutcome;
 use crate::remote::outcome::CommandOutcome;
 use crate::runbook::plan::Step;
+use crate::runs::event::StepOutcome;
 
 /// The outcome of such a wait if its command has not ended well.
 pub(super) fn end(step: &Step, outcome: &CommandOutcome) -> Option<StepOutcome> {

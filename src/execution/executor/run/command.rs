@@ -5,7 +5,6 @@
 //! is also drained.
 
 use super::words::end_words;
-use crate::executor::event::StepOutcome;
 use crate::invocation::files::{FileVerb, UNCHANGED};
 use crate::invocation::messages::{MessageCall, STOPPED};
 use crate::invocation::migration::TRY_AGAIN;
@@ -15,6 +14,7 @@ use crate::model::observation::FailureKind;
 use crate::remote::outcome::{CommandOutcome, Output, RemoteError};
 use crate::runbook::plan::Step;
 use crate::runbook::question::Question;
+use crate::runs::event::StepOutcome;
 use std::time::Duration;
 
 /// How long the cluster may contradict a command that reported a failure, and the time for checks

@@ -3,7 +3,6 @@
 //! that diverges proves that another machine has resumed the run.
 
 use super::{Run, Setting};
-use crate::executor::event::RunEventKind;
 use crate::guard::Permit;
 use crate::invocation::Change;
 use crate::invocation::journals::{GOES_ON_OTHERWISE, JournalPart, TOO_SHORT};
@@ -12,6 +11,7 @@ use crate::model::text::Shown;
 use crate::remote::Operate;
 use crate::remote::outcome::{CommandOutcome, Output};
 use crate::runbook::plan::Step;
+use crate::runs::event::RunEventKind;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};

@@ -2,23 +2,23 @@
 //! program will not come up, and gives the step the same cause and repair as a finding.
 
 use super::Run;
-use crate::executor::event::StepOutcome;
 use crate::model::Model;
 use crate::model::collections::IntoTree;
 use crate::model::diagnosis::{Diagnosis, Repair};
-use crate::model::front::Front;
-use crate::model::host::UnitState;
+use crate::model::haproxy_state::Front;
 use crate::model::inventory::HostEntry;
 use crate::model::log::Program;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::observation::SourceKind;
+use crate::model::services::UnitState;
 use crate::model::subject::Subject;
 use crate::model::vrrp::Daemon;
 use crate::runbook::plan::Step;
 use crate::runbook::question::{Needs, Question};
 use crate::runbook::repairs;
 use crate::runbook::startability::{Transition, transitions};
+use crate::runs::event::StepOutcome;
 use std::time::Duration;
 use tokio::time::Instant;
 

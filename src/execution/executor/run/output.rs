@@ -1,11 +1,11 @@
 //! Reports what a step's command prints, each line once and up to a limit.
 
 use super::Run;
-use crate::executor::event::RunEventKind;
 use crate::model::text::Shown;
 use crate::model::text::secrets::mask;
 use crate::model::text::shown_lines;
 use crate::remote::outcome::CommandOutcome;
+use crate::runs::event::RunEventKind;
 
 /// How many lines of a command's output are kept.
 const OUTPUT_LINES: usize = 200;

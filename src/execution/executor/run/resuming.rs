@@ -1,11 +1,11 @@
 //! Rebuilds the state of a run from its record, and goes on with it.
 
 use super::{Copies, Earlier, LossCheck, Run, Sent, Setting, aftermath, coverage};
-use crate::executor::event::{Amendment, RunEventKind, RunOutcome};
-use crate::executor::record::RunRecord;
 use crate::guard::Permit;
 use crate::model::collections::IntoTree;
 use crate::model::text::Shown;
+use crate::runs::event::{Amendment, RunEventKind, RunOutcome};
+use crate::runs::record::RunRecord;
 use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -82,7 +82,7 @@ pub(crate) async fn resume_as<'a>(
     }
     let earlier = sent_earlier(record, now.wall);
     let wall = since(record.started, now.wall);
-    let first = crate::executor::resume::first(record, setting.model, now);
+    let first = crate::runs::resume::first(record, setting.model, now);
     let finished = record.steps.iter().take(first);
     let run = Run {
         started: now,

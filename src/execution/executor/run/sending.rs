@@ -4,11 +4,11 @@
 use super::words::{CommandEnd, LEFT_BEFORE, no_audit_no_action};
 use super::{Run, cleanup, command};
 use crate::executor::control::Stop;
-use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
 use crate::remote::Operate;
 use crate::remote::outcome::CommandOutcome;
 use crate::runbook::plan::Step;
+use crate::runs::event::{RunEventKind, StepOutcome};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;

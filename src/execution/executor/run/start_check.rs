@@ -3,12 +3,12 @@
 
 use super::Run;
 use super::words::LEFT_BEFORE;
-use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::model::collections::IntoTree;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::runbook::question::Needs;
 use crate::runbook::startability::{self, Objection, Stopped};
+use crate::runs::event::{RunEventKind, StepOutcome};
 
 /// How often a host is asked whose check gives no result. A busy one may need a second try.
 const TRIES: usize = 3;

@@ -7,7 +7,6 @@ use super::words::{Answer, CommandEnd, LEFT_BEFORE, done, end_words, given_up, l
 use super::{Run, Sent, command};
 use crate::executor::control::Stop;
 use crate::executor::delivery;
-use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
 use crate::invocation::keep::UnitName;
 use crate::invocation::messages::MessageCall;
@@ -19,6 +18,7 @@ use crate::remote::outcome::CommandOutcome;
 use crate::runbook::fingerprint;
 use crate::runbook::plan::{Step, Verdict};
 use crate::runbook::question::{Needs, Question};
+use crate::runs::event::{RunEventKind, StepOutcome};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

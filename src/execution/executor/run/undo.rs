@@ -3,10 +3,10 @@
 
 use super::Run;
 use crate::executor::control::Stop;
-use crate::executor::event::{RunEventKind, RunOutcome, StepOutcome};
 use crate::invocation::Change;
 use crate::runbook::question::Question;
 use crate::runbook::way_back::returns;
+use crate::runs::event::{RunEventKind, RunOutcome, StepOutcome};
 use std::collections::BTreeSet;
 
 impl Run<'_> {

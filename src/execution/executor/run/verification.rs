@@ -3,13 +3,13 @@
 
 use super::look::Seen;
 use super::{Run, Sent};
-use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::executor::greetings::{greet_all, greet_every_server};
 use crate::model::ports::PortTrial;
 use crate::runbook::plan::{Step, Verdict};
 use crate::runbook::question::Question;
 use crate::runbook::reloads;
 use crate::runbook::verification::regressions;
+use crate::runs::event::{RunEventKind, StepOutcome};
 use std::collections::BTreeSet;
 use std::future::pending;
 use std::sync::Arc;

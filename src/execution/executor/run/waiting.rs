@@ -5,8 +5,8 @@ use super::command::AFTERMATH;
 use super::words::{CommandEnd, LEFT_BEFORE, left_unconfirmed};
 use super::{Run, Sent};
 use crate::executor::control::Stop;
-use crate::executor::event::StepOutcome;
 use crate::runbook::plan::Step;
+use crate::runs::event::StepOutcome;
 use std::time::Duration;
 use tokio::time::sleep;
 

@@ -4,7 +4,6 @@
 use super::words::Answer;
 use super::{Run, adverts};
 use crate::executor::Links;
-use crate::executor::event::{Noticed, RunEventKind};
 use crate::invocation::Read;
 use crate::model::mode::MayProbe;
 use crate::model::moment::Moment;
@@ -12,6 +11,7 @@ use crate::model::name::HostName;
 use crate::remote::Operate;
 use crate::remote::knock::{Answered, Knock};
 use crate::runbook::plan::Drill;
+use crate::runs::event::{Noticed, RunEventKind};
 use crate::sources;
 use futures_util::stream::{FuturesOrdered, StreamExt};
 use std::net::{IpAddr, SocketAddr};

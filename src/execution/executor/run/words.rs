@@ -1,9 +1,9 @@
 //! Owns the texts that report the end of a step. Pure.
 
-use crate::executor::event::StepOutcome;
 use crate::executor::journal::JournalError;
 use crate::remote::outcome::{CommandOutcome, Output, RemoteError, sysexit_words};
 use crate::runbook::plan::Step;
+use crate::runs::event::StepOutcome;
 use std::time::Duration;
 
 /// The combined result of a condition's probes.

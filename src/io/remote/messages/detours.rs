@@ -1,4 +1,4 @@
-//! Declares and deletes the exchanges of `model::fate::detour`.
+//! Declares and deletes the exchanges of `model::message_loss::detour`.
 
 use super::publisher::try_publish;
 use crate::model::name::QueueName;

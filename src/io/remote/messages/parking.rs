@@ -3,7 +3,7 @@
 
 use super::properties::{all_but, without};
 use super::short_strings::StandIns;
-use crate::model::fate::topology::Topology;
+use crate::model::message_loss::topology::Topology;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldArray};

@@ -2,9 +2,9 @@
 //! time, and the dead-letter history. Pure.
 
 use super::short_strings::StandIns;
-use crate::model::fate::migration::HOLDING;
-use crate::model::fate::room::Size;
 use crate::model::message::Death;
+use crate::model::message_loss::migration::HOLDING;
+use crate::model::message_loss::room::Size;
 use crate::model::name::{MessageDigest, QueueName};
 use lapin::BasicProperties;
 use lapin::message::Delivery;

@@ -2,7 +2,7 @@
 //! releases. A truncated, shifted or broken line is recorded as unread and does not affect the
 //! others.
 
-use crate::model::balancer::{
+use crate::model::haproxy_stats::{
     Backend, BalancerReport, Frontend, ServerRole, ServerRow, ServerStatus, StatsVia, UnreadLine,
 };
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -274,7 +274,7 @@ fn server(name: Shown, line: &Line<'_>) -> Option<ServerRow> {
 #[cfg(test)]
 mod tests {
     use super::parse;
-    use crate::model::balancer::{BalancerReport, ServerStatus, StatsVia, UnreadLine};
+    use crate::model::haproxy_stats::{BalancerReport, ServerStatus, StatsVia, UnreadLine};
     use crate::model::observation::FailureKind;
     use crate::model::text::Shown;
     use proptest::prelude::*;

@@ -4,7 +4,9 @@ use super::{Clients, Haproxy, csv};
 use crate::config::secret::SecretSource;
 use crate::config::{Login, Page};
 use crate::invocation::Read;
-use crate::model::balancer::{BalancerReport, Entrance, Frontend, Left, ServerStatus, StatsVia};
+use crate::model::haproxy_stats::{
+    BalancerReport, Entrance, Frontend, Left, ServerStatus, StatsVia,
+};
 use crate::model::inventory::BalancerEntry;
 use crate::model::observation::{FailureKind, Payload, SourceFailure};
 use crate::model::text::Shown;

@@ -2,10 +2,10 @@
 
 use super::{Services, parse_runtimes};
 use crate::invocation::Read;
-use crate::model::host::UnitState;
 use crate::model::inventory::ServiceNames;
 use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, Payload};
+use crate::model::services::UnitState;
 use crate::sources::Source;
 use crate::sources::scripted::{Script, fixture};
 use proptest::prelude::*;

@@ -1,7 +1,7 @@
 //! Owns the parsing of `systemctl show` for a host's services, and of its listening sockets.
 
-use crate::model::host::{Exit, ServiceLife, ServiceReport, UnitState};
 use crate::model::observation::{FailureKind, SourceFailure};
+use crate::model::services::{Exit, ServiceLife, ServiceReport, UnitState};
 use crate::model::text::Shown;
 use crate::remote::outcome::Output;
 use std::collections::BTreeMap;
@@ -161,7 +161,7 @@ fn socket(text: &str) -> Option<SocketAddr> {
 #[cfg(test)]
 mod tests {
     use super::{parse, span};
-    use crate::model::host::UnitState;
+    use crate::model::services::UnitState;
     use crate::remote::outcome::Output;
     use std::net::SocketAddr;
     use std::time::Duration;

@@ -12,7 +12,7 @@ use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::queue::settings::Keys;
 use crate::model::text::Shown;
 use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
-use crate::model::{client, queue};
+use crate::model::{connections, queue};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -157,12 +157,12 @@ pub(super) fn login(row: &Value) -> Login {
             .find_map(|field| text_at(row, field).filter(|name| !name.is_empty())),
         user: text_at(row, "/user"),
         connected_at: count_at(row, "/connected_at"),
-        library: client::library(
+        library: connections::library(
             property("product"),
             property("platform"),
             property("version"),
         ),
-        uncounted: client::uncounted_protocol(
+        uncounted: connections::uncounted_protocol(
             text_at(row, "/protocol").as_ref(),
             count_at(row, "/channels"),
         ),
@@ -180,7 +180,11 @@ pub(super) async fn applications(
     api: &Api,
     host: &HostName,
 ) -> Result<BTreeMap<Shown, Login>, SourceFailure> {
-    refuse_many(clients::count(api, host).await?, client::FEW, "connections")?;
+    refuse_many(
+        clients::count(api, host).await?,
+        connections::FEW,
+        "connections",
+    )?;
     let named = |row: &Value| Some((text_at(row, "/name")?, login(row)));
     let rows = api.every_optional_row(host, CONNECTIONS, named).await?;
     Ok(rows.into_iter().flatten().into_map())

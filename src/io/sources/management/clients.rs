@@ -3,7 +3,7 @@
 //! requested without statistics.
 
 use super::{Api, expect_ok, parse_aside, rows, wire};
-use crate::model::client::FEW;
+use crate::model::connections::FEW;
 use crate::model::name::HostName;
 use crate::model::observation::{Payload, SourceFailure, SourceKind};
 use crate::sources::client::Answer;

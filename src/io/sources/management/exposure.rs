@@ -9,8 +9,8 @@ use crate::model::broker::QueueFigures;
 use crate::model::exposure::{
     Client, ExposedQueue, Exposure, QueueId, Subscription, USUAL_DELIVERY_LIMIT,
 };
-use crate::model::fate::side_effects::Risk;
-use crate::model::fate::topology::Contents;
+use crate::model::message_loss::side_effects::Risk;
+use crate::model::message_loss::topology::Contents;
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::text::Shown;
@@ -366,7 +366,7 @@ fn client(row: &Value, name: &str) -> Client {
     Client {
         ends: name
             .as_ref()
-            .and_then(|it| crate::model::client::Ends::from_name(it.raw())),
+            .and_then(|it| crate::model::connections::Ends::from_name(it.raw())),
         user: known("/user"),
         vhost: known("/vhost").map(VhostName),
         node: known("/node").and_then(|it| NodeName::parse(it.raw()).ok()),

@@ -236,7 +236,7 @@ mod tests {
             words(&json!({"x-max-length": 5, "x-dead": true})),
             "x-dead yes, x-max-length 5"
         );
-        let [exchanges, ..] = &RESOURCES;
+        let exchanges = &RESOURCES[0];
         let row = json!({"name": "", "vhost": "undefined", "arguments": {},
             "message_stats": {"publish_in_details": {"rate": 1.5}}});
         let cells: Vec<Cell> = exchanges

@@ -7,7 +7,7 @@ use super::{Api, expect_ok, parse_aside, rows};
 use crate::invocation::api::encoded;
 use crate::model::broker::QueueFigures;
 use crate::model::collections::IntoTree;
-use crate::model::fate::topology::Contents;
+use crate::model::message_loss::topology::Contents;
 use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::report::QueueReport;

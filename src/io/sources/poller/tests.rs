@@ -3,12 +3,12 @@
 use super::Budget;
 use super::{BACKOFF_CAP, Cadence, Neighbours, Pace, PollControl, pause_after, poll};
 use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
-use crate::model::host::ServiceReport;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, QueueName};
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::services::ServiceReport;
 use crate::model::source::Cost;
 use crate::model::text::Shown;
 use crate::sources::{Source, seen};

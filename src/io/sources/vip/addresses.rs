@@ -1,7 +1,7 @@
 //! Owns the parsing of `ip -o addr show` and `ip -o monitor address`, and the set of addresses that
 //! results from both.
 
-use crate::model::host::{Dad, HostAddress};
+use crate::model::services::{Dad, HostAddress};
 use crate::model::text::Shown;
 use std::net::IpAddr;
 
@@ -126,7 +126,7 @@ fn is_same(a: &HostAddress, b: &HostAddress) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{Event, Table, parse_event};
-    use crate::model::host::Dad;
+    use crate::model::services::Dad;
     use crate::sources::scripted::fixture;
     use proptest::prelude::*;
     use std::collections::BTreeSet;

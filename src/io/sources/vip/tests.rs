@@ -2,8 +2,8 @@
 
 use super::Addresses;
 use crate::invocation::Read;
-use crate::model::host::AddressVia;
 use crate::model::observation::{FailureKind, Observation, Payload};
+use crate::model::services::AddressVia;
 use crate::model::source::Pace;
 use crate::remote::outcome::RemoteError;
 use crate::sources::Source;

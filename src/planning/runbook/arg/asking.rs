@@ -4,8 +4,8 @@
 use super::{Choice, Prompt};
 use crate::model::Model;
 use crate::model::broker::QueueRow;
-use crate::model::client::ConnectionRow;
 use crate::model::collections::IntoTree;
+use crate::model::connections::ConnectionRow;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};

@@ -85,7 +85,7 @@ impl Action {
     /// Its arguments as the planner's own struct.
     pub(crate) fn read<T: serde::de::DeserializeOwned>(
         &self,
-    ) -> Result<T, crate::runbook::refused::Refused> {
+    ) -> Result<T, crate::runbook::refusal::Refusal> {
         serde_json::from_value(Fields::of(self).0.into())
             .map_err(|error| crate::runbook::checks::Checks::new(self).refused(error.to_string()))
     }

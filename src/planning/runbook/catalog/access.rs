@@ -6,7 +6,7 @@ pub(super) mod virtual_host;
 
 use super::routes::completions;
 use crate::model::applications::ApplicationName;
-use crate::model::client::ConnectionRow;
+use crate::model::connections::ConnectionRow;
 use crate::model::policy::given_name;
 use crate::runbook::prelude::*;
 use crate::runbook::request::{looked_up, lookup};
@@ -47,7 +47,7 @@ struct Account {
     has_tags_as_text: bool,
 }
 
-fn accounts(target: Target<'_>, checks: &mut Checks<'_>) -> Result<Vec<Account>, Refused> {
+fn accounts(target: Target<'_>, checks: &mut Checks<'_>) -> Result<Vec<Account>, Refusal> {
     let rows = looked_up(target, &users_lookup()).map_err(|why| checks.refused(why))?;
     let account = |row: &Vec<Value>| {
         let tags = row.get(1)?;
@@ -73,7 +73,7 @@ fn require_account<'a>(
     all: &'a [Account],
     name: &str,
     checks: &mut Checks<'_>,
-) -> Result<&'a Account, Refused> {
+) -> Result<&'a Account, Refusal> {
     all.iter().find(|it| it.name == name).map_or_else(
         || {
             let meant = crate::model::words::nearest(name, all.iter().map(|it| it.name.as_str()));

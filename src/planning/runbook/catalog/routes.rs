@@ -16,9 +16,9 @@ pub(crate) use publish::{ROUTE, envelope};
 
 use super::queue::policy::changing;
 use crate::model::definitions::check_topic_key;
-use crate::model::fate::route_change::{Alteration, Edit};
-use crate::model::fate::route_trace::{exchange_called, no_exchange};
-use crate::model::fate::topology::Topology;
+use crate::model::message_loss::route_change::{Alteration, Edit};
+use crate::model::message_loss::route_trace::{exchange_called, no_exchange};
+use crate::model::message_loss::topology::Topology;
 use crate::model::pairs;
 use crate::model::policy::given_name;
 use crate::model::releases::Feature;
@@ -140,7 +140,7 @@ pub(super) struct Site<'a> {
 
 impl<'a> Site<'a> {
     /// `names` go into the path of a request.
-    pub(super) fn of(target: Target<'a>, names: &[&str]) -> Result<Self, Refused> {
+    pub(super) fn of(target: Target<'a>, names: &[&str]) -> Result<Self, Refusal> {
         let (vhost, model) = (Fields::of(target.action).vhost(), target.model);
         let mut checks = changing(target, names.iter().copied().chain([vhost.0.raw()]))?;
         checks.verdict()?;
@@ -156,7 +156,7 @@ impl<'a> Site<'a> {
         })
     }
 
-    fn exchange(&mut self, name: &str) -> Result<&'a ExchangeRow, Refused> {
+    fn exchange(&mut self, name: &str) -> Result<&'a ExchangeRow, Refusal> {
         let report = self.report;
         report.exchange(name).map_or_else(
             || {
@@ -181,7 +181,7 @@ impl<'a> Site<'a> {
     pub(super) fn require_queue(
         &mut self,
         name: &QueueName,
-    ) -> Result<crate::model::fate::topology::Queue, Refused> {
+    ) -> Result<crate::model::message_loss::topology::Queue, Refusal> {
         let advice = || match crate::model::words::nearest(
             name.0.raw(),
             self.topology.all_queues().map(|it| it.name().0.raw()),
@@ -198,7 +198,7 @@ impl<'a> Site<'a> {
     }
 
     /// The arguments of a declaration or a binding. Names and keys are text, even if they look like numbers.
-    pub(super) fn arguments(&mut self) -> Result<crate::model::queue::settings::Keys, Refused> {
+    pub(super) fn arguments(&mut self) -> Result<crate::model::queue::settings::Keys, Refusal> {
         let typed = Fields::of(self.target.action).pairs("argument");
         let mut all = typed.map_err(|error| self.checks.refused(format!("--argument: {error}")))?;
         for (name, value) in all
@@ -225,7 +225,7 @@ impl<'a> Site<'a> {
         effects: Vec<Effect>,
         removals: Vec<Step>,
         consent: Consent,
-    ) -> Result<Draft, Refused> {
+    ) -> Result<Draft, Refusal> {
         self.refuse_wildcards(edits)?;
         let creation = Creation::new(self.target, &self.vhost, edits);
         let mut outlook = self.outlook(Alteration::Edits(edits));
@@ -235,7 +235,7 @@ impl<'a> Site<'a> {
     }
 
     /// The broker would refuse such a binding only after the earlier steps.
-    fn refuse_wildcards(&mut self, edits: &[Edit]) -> Result<(), Refused> {
+    fn refuse_wildcards(&mut self, edits: &[Edit]) -> Result<(), Refusal> {
         let version = self.target.model.capability(self.target.now).version;
         if !version.is_some_and(|version| version.has(Feature::FewTopicWildcards)) {
             return Ok(());
@@ -263,7 +263,7 @@ impl<'a> Site<'a> {
         Outlook::new(self.target, &self.vhost, alteration).unwrap_or_default()
     }
 
-    pub(super) fn plan(mut self, effects: Vec<Effect>, steps: Vec<Step>) -> Result<Draft, Refused> {
+    pub(super) fn plan(mut self, effects: Vec<Effect>, steps: Vec<Step>) -> Result<Draft, Refusal> {
         self.checks.plan(self.target, effects, steps)
     }
 }

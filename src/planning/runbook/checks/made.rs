@@ -31,7 +31,7 @@ impl<'a> Checks<'a> {
         action: &'a Action,
         check: &Check,
         answer: Judgement,
-    ) -> Refused {
+    ) -> Refusal {
         let mut checks = Self::new(action);
         checks.found(check, answer);
         let refusal = checks.verdict().err();
@@ -204,7 +204,7 @@ impl<'a> Checks<'a> {
     ///
     /// Refuses if any check forbids the plan. The reason lists failed checks first, then unknown
     /// ones.
-    pub(in crate::runbook) fn verdict(&mut self) -> Result<(), Refused> {
+    pub(in crate::runbook) fn verdict(&mut self) -> Result<(), Refusal> {
         let first = |verdict| {
             self.made
                 .iter()
@@ -217,7 +217,7 @@ impl<'a> Checks<'a> {
             return Ok(());
         };
         let reason = answer.evidence.into_iter().next();
-        Err(Refused {
+        Err(Refusal {
             instead: answer.instead,
             may_pass: answer.may_pass,
             ..self.refused(reason.unwrap_or_else(|| check.title.to_owned()))
@@ -234,7 +234,7 @@ impl<'a> Checks<'a> {
         asked: impl Into<Asked<'t>>,
         mut effects: Vec<Effect>,
         mut steps: Vec<Step>,
-    ) -> Result<Draft, Refused> {
+    ) -> Result<Draft, Refusal> {
         let asked = asked.into();
         let Asked { model, now, .. } = asked;
         unmanaged::reload_by_hand(model, &mut steps, now);
@@ -292,7 +292,7 @@ impl<'a> Checks<'a> {
         target: Target<'t>,
         fits: fn(Target<'t>) -> bool,
         otherwise: &str,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), Refusal> {
         if fits(target) {
             return Ok(());
         }
@@ -300,7 +300,7 @@ impl<'a> Checks<'a> {
     }
 
     /// Refuses a member that came back blank.
-    pub(in crate::runbook) fn refuse_blank(&mut self, target: Target<'_>) -> Result<(), Refused> {
+    pub(in crate::runbook) fn refuse_blank(&mut self, target: Target<'_>) -> Result<(), Refusal> {
         if !target.is_blank() {
             return Ok(());
         }
@@ -320,17 +320,17 @@ impl<'a> Checks<'a> {
         &mut self,
         reason: impl Into<String>,
         instead: impl Into<Advice>,
-    ) -> Result<T, Refused> {
+    ) -> Result<T, Refusal> {
         let instead = Some(instead.into());
-        Err(Refused {
+        Err(Refusal {
             instead,
             ..self.refused(reason)
         })
     }
 
     /// The refusal for a reason without a remedy.
-    pub(in crate::runbook) fn refused(&mut self, reason: impl Into<String>) -> Refused {
-        Refused {
+    pub(in crate::runbook) fn refused(&mut self, reason: impl Into<String>) -> Refusal {
+        Refusal {
             action: self.action.to_string(),
             reason: reason.into(),
             preflight: self.take(),
@@ -340,9 +340,9 @@ impl<'a> Checks<'a> {
     }
 
     /// Adds the results so far to an existing refusal.
-    pub(in crate::runbook) fn behind(mut self, refusal: Refused) -> Refused {
+    pub(in crate::runbook) fn behind(mut self, refusal: Refusal) -> Refusal {
         let preflight = [refusal.preflight.clone(), self.take()].concat();
-        Refused {
+        Refusal {
             preflight,
             ..refusal
         }

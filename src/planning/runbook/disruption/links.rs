@@ -1,8 +1,8 @@
 //! The shovels and federation links that a change stops.
 
 use super::Site;
-use crate::model::fate::disruption::Disruption::{self, StopLink};
 use crate::model::links::Link;
+use crate::model::message_loss::disruption::Disruption::{self, StopLink};
 use crate::model::policy::effect::Policies;
 use crate::model::policy::{ApplyTo, PolicyName, PolicyRule, Support};
 use crate::runbook::prelude::*;

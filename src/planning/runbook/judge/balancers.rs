@@ -2,7 +2,7 @@
 //! its connections; the VIP. A server that is down does not show what an administrator set.
 
 use crate::invocation::haproxy::ServerState;
-use crate::model::balancer::{ServerRow, ServerStatus};
+use crate::model::haproxy_stats::{ServerRow, ServerStatus};
 use crate::model::node::Liveness;
 use crate::runbook::prelude::*;
 use crate::runbook::question::BalancerServer;

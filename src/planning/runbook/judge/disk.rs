@@ -1,7 +1,7 @@
 //! Owns the facts on a host's disk: the cookie and the data of its node.
 
 use crate::model::ByHost;
-use crate::model::data::{DataReport, DataState};
+use crate::model::data_directory::{DataReport, DataState};
 use crate::model::format::bytes;
 use crate::model::name::{DataPath, Stamp};
 use crate::model::node_release::DataSpace;

@@ -2,8 +2,8 @@
 //! read so that the model can answer.
 
 use super::queue::there;
-use crate::model::fate::policy::{PolicyChange, PolicyOutcome};
-use crate::model::fate::topology::{Load, Queue, Topology};
+use crate::model::message_loss::policy::{PolicyChange, PolicyOutcome};
+use crate::model::message_loss::topology::{Load, Queue, Topology};
 use crate::model::policy::effect::Policies;
 use crate::model::policy::{PolicyName, PolicyRule, Support};
 use crate::runbook::loss;

@@ -2,9 +2,9 @@
 //! reach and authenticate each other.
 
 use super::disk::{cookie_shared, own_word};
+use crate::model::boot_faults::StartFault;
 use crate::model::broker::NodeStatus;
-use crate::model::host::{Found, Met};
-use crate::model::start::StartFault;
+use crate::model::services::{Found, Met};
 use crate::runbook::prelude::*;
 
 /// The report of the joining node about itself, or why it is missing.

@@ -2,8 +2,8 @@
 //! VM is up, and whether each sees all others run.
 
 use super::members::{evidence, silence};
-use crate::model::host::UnitState;
 use crate::model::observation::FailureKind;
+use crate::model::services::UnitState;
 use crate::runbook::prelude::*;
 
 /// Which of these nodes have their Erlang VM up, and which are undecided (`open`), as text.

@@ -2,8 +2,8 @@
 //! broker's last statistics, which may be a few seconds old.
 
 use crate::model::alarm::Alarm;
-use crate::model::fate::settings::Series;
-use crate::model::fate::topology::Contents;
+use crate::model::message_loss::settings::Series;
+use crate::model::message_loss::topology::Contents;
 use crate::model::policy::DEFAULT_VHOST;
 use crate::model::queue::{NoQueue, Trouble, absent, trouble};
 use crate::model::reading::Reading;

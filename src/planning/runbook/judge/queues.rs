@@ -3,8 +3,8 @@
 
 use crate::invocation::Growth;
 use crate::model::broker::QueuePage;
-use crate::model::fate::side_effects::qualified;
 use crate::model::impact::QuorumVerdict;
+use crate::model::message_loss::side_effects::qualified;
 use crate::model::queue::{self, Trouble};
 use crate::model::releases::Feature;
 use crate::runbook::prelude::*;

@@ -3,7 +3,7 @@
 
 use super::disk::own_word;
 use crate::model::exposure::QueueId;
-use crate::model::fate::side_effects::qualified;
+use crate::model::message_loss::side_effects::qualified;
 use crate::model::name::{DataPath, Stamp};
 use crate::model::replicas::{ReplicaChoice, ReplicaFolder, ReplicaReport, ReplicaState, Reserve};
 use crate::runbook::prelude::*;

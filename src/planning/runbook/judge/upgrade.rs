@@ -2,9 +2,9 @@
 
 use super::disk::own_word;
 use crate::model::broker::Version;
-use crate::model::data::DataReport;
+use crate::model::data_directory::DataReport;
 use crate::model::definitions::Part;
-use crate::model::fate::migration::{Goal, Marker, holding};
+use crate::model::message_loss::migration::{Goal, Marker, holding};
 use crate::model::resource::{Resource, ResourcePage};
 use crate::runbook::prelude::*;
 use serde_json::Value;

@@ -3,7 +3,7 @@
 
 use crate::blueprint::haproxy::place::servers_of;
 use crate::blueprint::haproxy::server::{self, Setting};
-use crate::model::balancer::ServerStatus;
+use crate::model::haproxy_stats::ServerStatus;
 use crate::model::name::Stamp;
 use crate::model::source::config_files::{ConfigKind, Content};
 use crate::runbook::deploy;

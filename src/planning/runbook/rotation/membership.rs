@@ -2,8 +2,8 @@
 
 use super::{BalancerCommand, Seen, called, file, grace, is_for_amqp, ready, seen, steer};
 use crate::invocation::haproxy::{ServerState, SetServer};
-use crate::model::balancer::{ServerRow, ServerStatus, Usage};
-use crate::model::path::KnownServer;
+use crate::model::haproxy_stats::{ServerRow, ServerStatus, Usage};
+use crate::model::server_mapping::KnownServer;
 use crate::runbook::prelude::*;
 use crate::runbook::question::BalancerServer;
 use crate::runbook::steps::for_member;

@@ -1,7 +1,7 @@
 //! A member as a `server` line of HAProxy: its name, address and port.
 
 use crate::blueprint::haproxy::Member;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::model::source::settings::SettingsReport;
 use crate::runbook::deploy::forbidden;
 use crate::runbook::prelude::*;
@@ -13,7 +13,7 @@ pub(in crate::runbook) fn member(
     on: &HostEntry,
     host: &HostEntry,
     node: &NodeName,
-) -> Result<Member, Refused> {
+) -> Result<Member, Refusal> {
     let model = asked.model;
     let port = amqp_port(asked, node);
     if port.is_none() && model.amqp_ports(node).is_some() {

@@ -3,8 +3,8 @@
 
 use super::STOP_DEADLINE;
 use crate::invocation::KILL_AFTER;
-use crate::model::host::UnitState;
 use crate::model::name::ServiceName;
+use crate::model::services::UnitState;
 use crate::runbook::prelude::*;
 
 /// A node waits up to 300 s for its peers (Mnesia 10 times 30 s; Khepri for a leader), then boots.

@@ -5,7 +5,7 @@ use super::{PATH_AND_QUEUES, PATH_ONLY, RECOVERY, standby};
 use crate::model::ports::{
     ClientPort, ClientProtocol, Offer, PortOwner, PortSurvey, PortTest, PortTrial, Requirement,
 };
-use crate::model::reach::Reach;
+use crate::model::reachability::Reach;
 use crate::model::scenario::Scenario;
 use crate::runbook::effect::Kind;
 use crate::runbook::prelude::*;

@@ -285,7 +285,7 @@ pub fn weigh(
     consent: Consent,
     model: &Model,
     now: Moment,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let heirs = draft.forecast.heirs.clone();
     let outlooks = outlooks(&heirs, survey, model, now);
     let shut: Vec<&Outlook<'_>> = outlooks

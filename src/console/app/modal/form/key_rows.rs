@@ -1,8 +1,8 @@
 //! The definition of a policy as a form's answer: a search line, and below it a row for each key. The search line also
 //! takes JSON and `key=value` pairs.
 
-use crate::app::field::{Edit, Field};
 use crate::app::msg::KeyPress;
+use crate::app::text_field::{Edit, Field};
 use crate::model::broker::Version;
 use crate::model::collections::{IntoTree, Ordered};
 use crate::model::policy::guide::{self, GUIDES, Guide, ValueFault};

@@ -1,8 +1,8 @@
 //! Owns one question of a form with its answer: a text, one of several choices, or any number of
 //! them.
 
-use super::super::super::field::{Edit, Field};
 use super::super::super::msg::KeyPress;
+use super::super::super::text_field::{Edit, Field};
 use super::KeyRows;
 use crate::model::collections::IntoTree;
 use crate::model::pairs;

@@ -4,7 +4,7 @@
 use super::Page;
 use crate::model::canary::{CanaryPath, Greeting, RoundTrip};
 use crate::model::format;
-use crate::model::host::CanaryReport;
+use crate::model::services::CanaryReport;
 use crate::view::theme::Role;
 
 impl Page<'_> {

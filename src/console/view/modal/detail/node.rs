@@ -3,9 +3,9 @@
 
 use super::Page;
 use crate::findings::Finding;
-use crate::model::balancer::ServerRow;
 use crate::model::canary::CanaryPath;
 use crate::model::format;
+use crate::model::haproxy_stats::ServerRow;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
 use crate::model::node::NodeView;

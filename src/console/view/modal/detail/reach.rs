@@ -3,11 +3,11 @@
 
 use super::Page;
 use crate::model::collections::Ordered;
-use crate::model::host::{Found, Met, NameReport, PortKind};
 use crate::model::inventory::HostEntry;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
+use crate::model::services::{Found, Met, NameReport, PortKind};
 use crate::view::glyphs::Glyph;
 use crate::view::pane::unasked;
 use crate::view::text;

@@ -4,7 +4,7 @@
 use crate::app::gauges::Gauge;
 use crate::model::incidents::Kind;
 use crate::model::name::HostName;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::words::count;

@@ -3,8 +3,8 @@
 
 use crate::app::App;
 use crate::app::list::{Health, Value};
-use crate::model::balancer::{Backend, Entrance, Frontend, ServerRow};
 use crate::model::format;
+use crate::model::haproxy_stats::{Backend, Entrance, Frontend, ServerRow};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::observation::SourceKind;

@@ -2,7 +2,7 @@
 //! is not there.
 
 use crate::app::App;
-use crate::app::looked::MESSAGES;
+use crate::app::fetched_messages::MESSAGES;
 use crate::app::runbooks::message_browser::Unread;
 use crate::model::format;
 use crate::model::message::choice::MessageFilter;

@@ -8,7 +8,7 @@ use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
 use crate::view::list::Listing;

@@ -5,7 +5,7 @@ use super::{ClientPort, ClientProtocol, PortOwner, PortTest, Requirement, Vantag
 use crate::model::broker::Listener;
 use crate::model::inventory::{Access, HostEntry, Inventory, Keepalived};
 use crate::model::name::{HostName, NodeName};
-use crate::model::path::Protocol;
+use crate::model::server_mapping::Protocol;
 use crate::model::source::listeners::ListenerReport;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

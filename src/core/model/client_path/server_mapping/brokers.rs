@@ -2,7 +2,7 @@
 
 use super::{MatchBasis, is_named, port_of};
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, ServerRow};
+use crate::model::haproxy_stats::{Backend, BalancerReport, ServerRow};
 use crate::model::inventory::HostEntry;
 use crate::model::name::{HostName, NodeName};
 use std::collections::BTreeSet;

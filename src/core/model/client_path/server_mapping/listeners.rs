@@ -5,8 +5,8 @@
 
 use super::{KnownServer, parse_address};
 use crate::model::Model;
-use crate::model::balancer::{Backend, ServerRow};
 use crate::model::broker::Listener;
+use crate::model::haproxy_stats::{Backend, ServerRow};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};

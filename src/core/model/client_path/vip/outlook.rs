@@ -1,11 +1,11 @@
 //! Owns whether one host could hold a virtual address now, and what prevents it.
 
 use crate::model::Model;
-use crate::model::host::AddressFlaw;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::Liveness;
+use crate::model::services::AddressFlaw;
 use crate::model::text::Shown;
 use crate::model::vrrp::{Daemon, Link, VrrpInstance, VrrpReport};
 use std::net::IpAddr;

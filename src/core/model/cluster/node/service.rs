@@ -1,7 +1,7 @@
 //! Owns what a host reports about its broker: the questions that the table of states asks, and a
 //! description in words.
 
-use crate::model::host::{ServiceLife, UnitState};
+use crate::model::services::{ServiceLife, UnitState};
 use crate::model::text::Shown;
 use std::time::Duration;
 

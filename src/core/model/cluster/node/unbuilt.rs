@@ -2,7 +2,7 @@
 
 use super::{NodeView, Service};
 use crate::model::Model;
-use crate::model::host::UnitState;
+use crate::model::services::UnitState;
 
 impl Model {
     /// Whether several nodes are configured, no API or load balancer has ever answered, and no node has named a peer.

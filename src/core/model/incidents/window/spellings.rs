@@ -3,7 +3,7 @@
 
 use crate::model::source::logs::entries::pattern;
 use jiff::civil::Date;
-use jiff::{Timestamp, ToSpan, Zoned};
+use jiff::{Timestamp, ToSpan, ZonedDateTime};
 
 const MONTHS: [&str; 12] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
@@ -35,7 +35,7 @@ const WORDS: [(&str, &str); 8] = [
     (r"\bnoon$", "12:00"),
 ];
 
-pub(super) fn normalise(typed: &str, is_end: bool, now: &Zoned) -> String {
+pub(super) fn normalise(typed: &str, is_end: bool, now: &ZonedDateTime) -> String {
     let mut text = typed
         .trim_matches([' ', '[', ']'])
         .to_lowercase()

@@ -97,7 +97,7 @@ impl MessageFilter {
         });
         let local = time
             .zip(zone)
-            .map(|(time, zone)| time.to_zoned(zone.clone()));
+            .map(|(time, zone)| time.to_zoned_datetime(zone.clone()));
         match local.filter(|local| !local.offset().is_zero()) {
             Some(local) => format!(
                 "{self} ({} UTC is {} here)",

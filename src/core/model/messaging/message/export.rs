@@ -1,6 +1,6 @@
 //! What a plan knows of a file of exported messages, without their contents.
 
-use crate::model::fate::LONG_ENOUGH;
+use crate::model::message_loss::LONG_ENOUGH;
 use crate::model::name::QueueName;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};

@@ -3,8 +3,8 @@
 
 use super::settings::Series;
 use crate::model::Model;
-use crate::model::client::Route;
 use crate::model::collections::IntoTree;
+use crate::model::connections::Route;
 use crate::model::exposure::{Client, Exposure, QueueId};
 use crate::model::links::{Link, LinkKind};
 use crate::model::name::{HostName, NodeName, VhostName};

@@ -10,7 +10,6 @@ mod reported;
 pub use history::{Pace, Repeats};
 pub(crate) use reported::Reported;
 
-use super::stalled::STALLS;
 use crate::model::broker::{QueueRow, QueueType};
 use crate::model::client_errors::{ClientError, Reason};
 use crate::model::flow::{ConsumingClient, QueueFlow, Series};
@@ -21,6 +20,9 @@ use crate::model::{Model, freshness_limit};
 use history::{History, Wait};
 use std::borrow::Cow;
 use std::time::Duration;
+
+/// Most consumers finish a message within this time.
+const STALLS: Duration = Duration::from_secs(180);
 
 /// A consumer that restarts is back within this many seconds.
 const RETURNS: u64 = 120;

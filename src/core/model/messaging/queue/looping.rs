@@ -1,25 +1,7 @@
-//! The released record of queues that deliver the same messages again and again. `drain` fills it.
-
-use crate::model::moment::Moment;
-use crate::model::name::{QueueName, VhostName};
-use std::collections::BTreeMap;
+//! Recognises a queue that delivers the same messages again and again.
 
 /// The share of redeliveries that counts as nearly all.
 const NEARLY_ALL: f64 = 0.9;
-
-/// A queue that only redelivers.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Looping {
-    /// When it was first seen like that, without losing messages since.
-    pub since: Moment,
-    /// How many messages it has.
-    pub messages: u64,
-    /// Deliveries per second.
-    pub rate: f64,
-}
-
-/// The queues that only redeliver, by virtual host and name.
-pub type LoopingQueues = BTreeMap<(VhostName, QueueName), Looping>;
 
 /// Whether these rates show nearly only redeliveries and no acknowledgement; `false` if one is
 /// unknown.

@@ -3,7 +3,7 @@
 
 use super::settings::Keys;
 use crate::model::broker::{QueueFacts, QueueFigures, QueueRow};
-use crate::model::client::Ends;
+use crate::model::connections::Ends;
 use crate::model::name::{NodeName, QueueName};
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};

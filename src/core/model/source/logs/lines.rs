@@ -163,14 +163,14 @@ impl Reader {
     /// A time without year and zone: the last one that is not in the future.
     fn short_time(&self, text: &str) -> Option<Timestamp> {
         let zone = TimeZone::fixed(Offset::from_seconds(self.ahead).ok()?);
-        let year = self.clock.to_zoned(zone.clone()).year();
+        let year = self.clock.to_zoned_datetime(zone.clone()).year();
         let in_year = |year: i16| {
             let text = format!("{year} {text}");
             let time: DateTime = strtime::parse("%Y %b %e %H:%M:%S", text)
                 .ok()?
                 .to_datetime()
                 .ok()?;
-            Some(time.to_zoned(zone.clone()).ok()?.timestamp())
+            Some(time.to_zoned_datetime(zone.clone()).ok()?.timestamp())
         };
         let soon = self.clock.checked_add(1.hour()).ok()?;
         in_year(year)

@@ -5,7 +5,7 @@ use crate::findings::draft::Remedy;
 use crate::model::Model;
 use crate::model::client_errors::{ClientError, Reason, between};
 use crate::model::family;
-use crate::model::fate::route_trace::exchange_label;
+use crate::model::message_loss::route_trace::exchange_label;
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
 use crate::model::text::Shown;

@@ -6,11 +6,11 @@ use crate::advice;
 use crate::findings::draft::{Cause, Draft, Remedy, Rule, Severity, Step};
 use crate::findings::next::{on_cluster, on_member};
 use crate::model::Model;
+use crate::model::boot_faults::StartFault;
 use crate::model::broker::MetadataStore;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::shutdown::{NodeFiles, Patience};
-use crate::model::start::StartFault;
 use crate::model::words::and;
 
 /// What a member that is away needs.

@@ -4,12 +4,12 @@
 use crate::action::Runbook;
 use crate::findings::draft::Remedy;
 use crate::model::Model;
+use crate::model::boot_faults::StartFault;
 use crate::model::diagnosis::{Diagnosis, Repair, Startup};
-use crate::model::host::UnitState;
 use crate::model::log::Program;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
-use crate::model::start::StartFault;
+use crate::model::services::UnitState;
 use std::time::Duration;
 
 /// A blank node starts faster than this.

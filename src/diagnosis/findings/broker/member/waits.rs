@@ -1,11 +1,11 @@
 //! Owns the names of the members that a starting node waits for (rule D8, reported as N1).
 
 use crate::model::Model;
+use crate::model::boot_faults::StartFault;
 use crate::model::broker::MetadataStore;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::{NodeState, NodeView};
-use crate::model::start::StartFault;
 use crate::model::words::and;
 
 /// Why the start of `node` fails or waits, with the members that it waits for if they are known.

@@ -2,10 +2,10 @@
 //! behind them, and what the other load balancers see. If none applies, no cause is given here.
 
 use crate::model::Model;
-use crate::model::balancer::{
+use crate::model::collections::IntoTree;
+use crate::model::haproxy_stats::{
     Backend, BalancerReport, Entrance, Frontend, ServerRow, ServerStatus,
 };
-use crate::model::collections::IntoTree;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};

@@ -6,12 +6,12 @@ use crate::advice;
 use crate::findings::draft::{Draft, Root, Rule, Severity};
 use crate::findings::next;
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, Entrance, Frontend};
-use crate::model::front::Front;
+use crate::model::haproxy_state::Front;
+use crate::model::haproxy_stats::{Backend, BalancerReport, Entrance, Frontend};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
-use crate::model::path::port_of;
+use crate::model::server_mapping::port_of;
 use crate::model::subject::Subject;
 
 /// H3 for the way to one backend.
@@ -66,7 +66,7 @@ pub(super) fn shut(
     let limit = session_limit(report, backend);
     let holder = limit.and_then(|_| {
         crate::findings::holder::among(model, now, |row| {
-            row.route != Some(crate::model::client::Route::Direct)
+            row.route != Some(crate::model::connections::Route::Direct)
         })
     });
     if let Some(((holder, limit), finding)) = holder.zip(limit).zip(found.first_mut()) {

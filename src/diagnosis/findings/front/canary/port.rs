@@ -4,7 +4,7 @@ use crate::findings::draft::{Cause, Draft, Rule, Severity};
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
-use crate::model::reach::{Reach, Without};
+use crate::model::reachability::{Reach, Without};
 use crate::model::subject::Subject;
 use crate::model::vip::{VipVerdict, VipView};
 use crate::model::words::{and, count};
@@ -35,7 +35,9 @@ pub(super) fn closed(model: &Model, vip: &VipView, now: Moment) -> Option<Draft>
     let backends =
         model.broker_backends(model.inventory.host(holder)?, model.balancer(holder, now)?);
     let servers = backends.into_iter().flat_map(|backend| &backend.servers);
-    let broker_port = servers.clone().find_map(crate::model::path::port_of);
+    let broker_port = servers
+        .clone()
+        .find_map(crate::model::server_mapping::port_of);
     let sessions: u64 = servers.filter_map(|server| server.sessions).sum();
     let flow = model.current_flow(now);
     let had_clients = flow.is_some_and(|flow| flow.totals.published.increase(usize::MAX - 1) > 0);

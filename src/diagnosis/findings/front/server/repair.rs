@@ -7,10 +7,10 @@ use crate::advice;
 use crate::findings::draft::Step;
 use crate::findings::next::order;
 use crate::model::Model;
-use crate::model::balancer::ServerStatus;
 use crate::model::collections::IntoTree;
-use crate::model::front::Front;
-use crate::model::path::port_of;
+use crate::model::haproxy_state::Front;
+use crate::model::haproxy_stats::ServerStatus;
+use crate::model::server_mapping::port_of;
 use crate::model::words::and;
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@ use super::{NodeView, Seen, Sight, Usage, aside, cause, collect};
 use crate::advice;
 use crate::findings::draft::{Evidence, Remedy, Root, Rule, Step};
 use crate::model::Model;
-use crate::model::balancer::{Backend, ServerRow, ServerStatus};
+use crate::model::haproxy_stats::{Backend, ServerRow, ServerStatus};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::{NodeState, Response};

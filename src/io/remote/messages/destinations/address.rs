@@ -7,9 +7,9 @@ use super::super::properties::{
 use super::super::publisher::try_publish;
 use super::{Destinations, Parcel, Stay};
 use crate::invocation::messages::Destination;
-use crate::model::fate::detour::{NameAsKey, detour, original_exchange};
-use crate::model::fate::replay::{Audience, Route, Undeliverable};
 use crate::model::message::{Death, Message};
+use crate::model::message_loss::detour::{NameAsKey, detour, original_exchange};
+use crate::model::message_loss::replay::{Audience, Route, Undeliverable};
 use crate::model::name::QueueName;
 use lapin::BasicProperties;
 use lapin::message::Delivery;

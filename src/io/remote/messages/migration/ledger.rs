@@ -3,8 +3,8 @@
 
 use super::Ended;
 use crate::invocation::migration::Migration;
-use crate::model::fate::migration::{LANES, QueueMigration};
 use crate::model::format::age;
+use crate::model::message_loss::migration::{LANES, QueueMigration};
 use crate::model::name::QueueName;
 use crate::model::queue::settings::Keys;
 use crate::model::words::some;

@@ -3,7 +3,7 @@
 
 use super::{Ended, Migrator};
 use crate::model::collections::IntoTree;
-use crate::model::fate::migration::{Marker, Pause};
+use crate::model::message_loss::migration::{Marker, Pause};
 use crate::model::name::QueueName;
 use crate::model::queue::settings::Keys;
 use crate::remote::api::SessionError;

@@ -2,7 +2,7 @@
 
 use super::super::wire::{self, Raw};
 use super::{Flow, rate};
-use crate::model::client::{ChannelPage, ChannelRow, ConnectionPage, ConnectionRow, Ends};
+use crate::model::connections::{ChannelPage, ChannelRow, ConnectionPage, ConnectionRow, Ends};
 use crate::model::list::Page;
 use crate::model::name::VhostName;
 use crate::model::observation::SourceFailure;
@@ -106,7 +106,7 @@ fn end(ip: &str, port: u16) -> Option<SocketAddr> {
 fn library(properties: &Properties<'_>) -> Option<Shown> {
     let [product, platform, version] =
         [properties.product, properties.platform, properties.version].map(wire::string);
-    crate::model::client::library(product.as_deref(), platform.as_deref(), version.as_deref())
+    crate::model::connections::library(product.as_deref(), platform.as_deref(), version.as_deref())
 }
 
 fn channel(row: &Channel<'_>) -> Option<ChannelRow> {

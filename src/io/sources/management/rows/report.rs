@@ -4,7 +4,7 @@ use super::super::wire::{self, Raw};
 use super::queue::single;
 use super::{Flow, rate};
 use crate::model::broker::QueueFacts;
-use crate::model::client::Ends;
+use crate::model::connections::Ends;
 use crate::model::observation::SourceFailure;
 use crate::model::queue::report::{Binding, Consumer, QueueReport};
 use crate::model::queue::settings::Keys;

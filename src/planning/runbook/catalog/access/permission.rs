@@ -2,8 +2,8 @@
 
 use super::{ADMINISTERING, USER, accounts, clients_of, is_own, require_account, users_lookup};
 use crate::invocation::api::Disrupts;
-use crate::model::fate::route_change::Alteration;
-use crate::model::fate::route_trace::{DEFAULT_EXCHANGE, exchange_label};
+use crate::model::message_loss::route_change::Alteration;
+use crate::model::message_loss::route_trace::{DEFAULT_EXCHANGE, exchange_label};
 use crate::model::policy::pattern::Pattern;
 use crate::runbook::catalog::queue::policy::{VHOST, changing};
 use crate::runbook::catalog::routes::DEADLINE;
@@ -115,7 +115,7 @@ fn as_json(patterns: &Patterns) -> Value {
 fn present<'a>(
     target: Target<'a>,
     given: &PermissionArgs,
-) -> Result<(Checks<'a>, Option<Patterns>), Refused> {
+) -> Result<(Checks<'a>, Option<Patterns>), Refusal> {
     let mut checks = changing(target, [given.user.as_str(), given.vhost.0.raw()])?;
     let all = accounts(target, &mut checks)?;
     require_account(target.model, &all, given.user.as_str(), &mut checks)?;
@@ -351,7 +351,7 @@ fn finish(
     first: String,
     (before, after): (Option<Patterns>, Option<Patterns>),
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let given: PermissionArgs = target.action.read()?;
     let (user, vhost) = (given.user.as_str(), given.vhost.clone());
     let (mut effects, loses) = differences(
@@ -400,7 +400,7 @@ fn finish(
         .undone_with(undo))
 }
 
-pub(in crate::runbook) fn set(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn set(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let given: PermissionArgs = target.action.read()?;
     let (checks, before) = present(target, &given)?;
     let mut after = before
@@ -430,7 +430,7 @@ pub(in crate::runbook) fn set(target: Target<'_>, consent: Consent) -> Result<Dr
     finish(target, checks, first, (before, Some(after)), consent)
 }
 
-pub(in crate::runbook) fn clear(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn clear(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let given: PermissionArgs = target.action.read()?;
     let ((mut checks, before), user) = (present(target, &given)?, Shown::new(given.user.as_str()));
     if before.is_some() && is_own(target.model, user.raw()) {

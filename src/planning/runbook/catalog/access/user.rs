@@ -117,7 +117,7 @@ fn keep_access(
     checks: &mut Checks<'_>,
     all: &[Account],
     (user, loses_tag, loses_login): (&str, bool, bool),
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let shown = Shown::new(user);
     if loses_tag
         && all
@@ -190,7 +190,7 @@ fn set_step(
     step
 }
 
-pub(in crate::runbook) fn set(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn set(target: Target<'_>) -> Result<Draft, Refusal> {
     let given: UserArgs = target.action.read()?;
     let (user, shown) = (given.user.as_str(), Shown::new(given.user.as_str()));
     let mut checks = changing(target, [user])?;
@@ -239,7 +239,7 @@ pub(in crate::runbook) fn set(target: Target<'_>) -> Result<Draft, Refused> {
     Ok(checks.plan(target, effects, steps)?.undone_with(undo))
 }
 
-pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
     let given: UserArgs = target.action.read()?;
     let (user, shown) = (given.user.as_str(), Shown::new(given.user.as_str()));
     let mut checks = changing(target, [user])?;

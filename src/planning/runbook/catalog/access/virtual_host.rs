@@ -1,8 +1,8 @@
 //! `vhost-create` and `vhost-delete`.
 
 use super::{ADMINISTERING, clients_of};
-use crate::model::fate::route_change::Alteration;
 use crate::model::list::Tally;
+use crate::model::message_loss::route_change::Alteration;
 use crate::model::policy::given_name;
 use crate::runbook::catalog::queue::policy::changing;
 use crate::runbook::catalog::routes::DEADLINE;
@@ -85,7 +85,7 @@ fn protection(vhost: &str) -> Subject {
     lookup(&page(vhost), &["protected_from_deletion"])
 }
 
-pub(in crate::runbook) fn create(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn create(target: Target<'_>) -> Result<Draft, Refusal> {
     let VhostArgs { name: shown } = target.action.read()?;
     let name = shown.0.raw();
     let mut checks = changing(target, [name])?;
@@ -121,7 +121,7 @@ pub(in crate::runbook) fn create(target: Target<'_>) -> Result<Draft, Refused> {
         .undone_with(undo))
 }
 
-pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
     let VhostArgs { name: vhost } = target.action.read()?;
     let model = target.model;
     let mut checks = changing(target, [vhost.0.raw()])?;

@@ -74,7 +74,7 @@ pub(in crate::runbook) static BOOTSTRAP: Entry = RunbookSpec {
 /// The deadline for steps that take only seconds.
 const SHORT: Duration = Duration::from_secs(60);
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(asked.action);
     let lacks = packages::lacks(asked, manner)?;
     let brokers = broker::all(asked, &lacks)?;
@@ -137,7 +137,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Resul
 fn first<'b, 'a>(
     brokers: &'b [Broker<'a>],
     checks: &mut Checks<'_>,
-) -> Result<&'b Broker<'a>, Refused> {
+) -> Result<&'b Broker<'a>, Refusal> {
     let worth = |it: &&Broker<'_>| (it.status.members().count(), it.is_used());
     let first = brokers.iter().rev().max_by_key(worth);
     let Some(first) = first else {
@@ -165,7 +165,7 @@ fn network(
     asked: Asked<'_>,
     brokers: &[Broker<'_>],
     checks: &mut Checks<'_>,
-) -> Result<Vec<Step>, Refused> {
+) -> Result<Vec<Step>, Refusal> {
     let (mut steps, opened) = firewall::plan(asked, brokers);
     let nodes: Vec<NodeName> = brokers.iter().map(|it| it.node.clone()).collect();
     let mut met = network::met(asked.model, &nodes, asked.now);

@@ -2,7 +2,7 @@
 //! trusted; every app of the others stops, and starts again with the data of that side.
 
 use super::stop_start_cluster::run_together;
-use crate::model::host::UnitState;
+use crate::model::services::UnitState;
 use crate::runbook::judge::balancers;
 use crate::runbook::prelude::*;
 use crate::runbook::question::BalancerServer;
@@ -64,7 +64,7 @@ fn sides(asking: &Asking<'_>) -> Prompt {
 }
 
 /// The target is the member to trust.
-pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
     let Target { model, now, .. } = target;
     let mut checks = Checks::new(target.action);
     // A member in maintenance mode has closed its API. The plan's data is current anyway.

@@ -29,7 +29,7 @@ pub(in crate::runbook) static RENAME_CLUSTER: Entry = RunbookSpec {
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The target is the member through which the name is changed.
-pub(in crate::runbook) fn plan(target: Target<'_>, name: &ClusterName) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, name: &ClusterName) -> Result<Draft, Refusal> {
     let was = target.model.cluster_name();
     let was = was.map_or_else(|| "by its old name".to_owned(), |was| format!("as {was}"));
     let blast = vec![Effect::change(format!(

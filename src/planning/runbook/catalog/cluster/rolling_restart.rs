@@ -72,7 +72,7 @@ pub(in crate::runbook) fn plan(
     asked: Asked<'_>,
     only: &[NodeName],
     manner: RestartManner,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Asked { action, model, now } = asked;
     let members = order(model, only, now);
     let targets = members.iter().map(|node| asked.at(node));
@@ -169,7 +169,7 @@ pub(in crate::runbook) fn check(
     checks: &mut Checks<'_>,
     first: Target<'_>,
     targets: &[Target<'_>],
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let (model, now) = (first.model, first.now);
     let mut nodes = targets.iter().map(|target| target.node);
     if let Some(node) = nodes.find(|node| model.is_member(node, now) == Some(false)) {

@@ -14,7 +14,7 @@ pub(in crate::runbook) use recover::{forget_offline, recover_lost};
 pub(in crate::runbook) use start::plan as start;
 pub(in crate::runbook) use stop::plan as stop;
 
-use crate::model::host::UnitState;
+use crate::model::services::UnitState;
 use crate::runbook::fence::FENCED;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation::BALANCER_DEADLINE;
@@ -179,7 +179,7 @@ fn wait_or_give_up(model: &Model, lost: &str) -> Advice {
 /// # Errors
 ///
 /// A refusal if a member is not declared, or its host cannot be reached for commands.
-fn members(asked: Asked<'_>) -> Result<Vec<Target<'_>>, Refused> {
+fn members(asked: Asked<'_>) -> Result<Vec<Target<'_>>, Refusal> {
     let declared: Vec<_> = asked
         .model
         .inventory

@@ -40,7 +40,7 @@ pub(in crate::runbook) static RELOAD: Entry = RunbookSpec {
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refusal> {
     let Asked { action, model, now } = asked;
     let mut checks = Checks::new(action);
     let (mut files, mut handshakes, mut configs) = (Vec::new(), Vec::new(), Vec::new());
@@ -103,9 +103,9 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
     checks.plan(asked, effects, steps)
 }
 
-fn hosts<'a>(asked: Asked<'a>, nodes: &'a [NodeName]) -> Result<Vec<&'a HostEntry>, Refused> {
+fn hosts<'a>(asked: Asked<'a>, nodes: &'a [NodeName]) -> Result<Vec<&'a HostEntry>, Refusal> {
     let named = nodes.iter().map(|node| Ok(asked.at(node)?.host));
-    let named: Vec<&HostEntry> = named.collect::<Result<_, Refused>>()?;
+    let named: Vec<&HostEntry> = named.collect::<Result<_, Refusal>>()?;
     let is_meant = |host: &&HostEntry| {
         let is_named = named.iter().any(|it| it.name == host.name);
         is_named || (nodes.is_empty() && asked.model.takes_commands(host))

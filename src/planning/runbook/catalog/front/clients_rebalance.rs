@@ -40,7 +40,7 @@ const MOST: usize = 50;
 /// How much more weight a server gets whose member has few clients.
 const PREFERRED: u64 = 32;
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, at_once: u64) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, at_once: u64) -> Result<Draft, Refusal> {
     let target = asked.anywhere()?;
     let (model, now) = (asked.model, asked.now);
     let mut checks = Checks::of_change(target);
@@ -89,7 +89,7 @@ fn preferred<'a>(asked: Asked<'a>, lonely: &[&NodeName]) -> Vec<ServerCommand<'a
 }
 
 /// Closes a few connections on each crowded member in turn.
-fn closing(asked: Asked<'_>, shares: &Shares, at_once: u64) -> Result<Vec<Step>, Refused> {
+fn closing(asked: Asked<'_>, shares: &Shares, at_once: u64) -> Result<Vec<Step>, Refusal> {
     let mut steps = Vec::new();
     for (node, surplus) in shares.crowded() {
         let target = asked.at(node)?;

@@ -92,7 +92,7 @@ pub(in crate::runbook) fn plan(
     hosts: &[HostName],
     adopt: Option<&HaproxyName>,
     undo: Option<&RunId>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let all = asked.model.inventory.balancers().map(|(host, _)| host);
     let hosts = meant(asked, all.collect(), hosts, Front::Haproxy)?;
     let holds = |host: &&HostEntry| asked.model.holds_a_vip(&host.name, asked.now);
@@ -151,7 +151,7 @@ pub(in crate::runbook) fn files<'a>(
     adopt: Option<&HaproxyName>,
     theirs: Theirs,
     coming: &[&NodeName],
-) -> Result<Files<'a>, Refused> {
+) -> Result<Files<'a>, Refusal> {
     let mut files = Files::default();
     for host in hosts {
         let file = crate::runbook::deploy::file(asked, host, ConfigKind::Haproxy)?;
@@ -206,7 +206,7 @@ fn require_page_login(
     host: &HostEntry,
     proxy: &Proxy,
     file: &Content,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let Some(page) = &proxy.page else {
         return Ok(());
     };
@@ -253,7 +253,7 @@ fn obstacle(model: &Model, host: &HostEntry, why: &Obstacle) -> Judgement {
 }
 
 /// The proxy as it should be on this load balancer.
-fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy, Refused> {
+fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let inventory = &model.inventory;
     let installed = || {
@@ -288,7 +288,7 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
     let members = inventory.nodes().map(|(host, node)| {
         let member = member(asked, on, host, node)?;
         let is_out = member.is_out && !coming.contains(&node);
-        Ok::<_, Refused>(Member { is_out, ..member })
+        Ok::<_, Refusal>(Member { is_out, ..member })
     });
     let balancer = on.balancer.as_ref();
     let name = balancer.and_then(|it| it.backend.as_deref());

@@ -12,8 +12,8 @@ pub(in crate::runbook) use command::{ServerCommand, commands_for};
 
 use crate::action::{Patience, ServerManner};
 use crate::invocation::haproxy::ServerState;
-use crate::model::path::KnownServer;
 use crate::model::policy::given_name;
+use crate::model::server_mapping::KnownServer;
 use crate::runbook::checks::{BALANCERS, NO_STRANGER, SERVERS_SETTABLE};
 use crate::runbook::effect::Weight;
 use crate::runbook::hint::{Completion, Typing};
@@ -207,7 +207,7 @@ pub(in crate::runbook) fn plan(
     to: ServerState,
     shut_after: Option<Patience>,
     manner: ServerManner,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let model = asked.model;
     let mut checks = Checks::new(asked.action);
     let mut servers: Vec<KnownServer<'_>> = Vec::new();

@@ -72,7 +72,7 @@ fn logs_of(model: &Model, host: &HostEntry) -> Vec<Log> {
     here.map(|(_, log)| log).collect()
 }
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Draft, Refusal> {
     let hosts = meant(asked, fronts(asked.model), hosts, "HAProxy or keepalived")?;
     let (mut evidence, mut steps, mut back) = (Vec::new(), Vec::new(), Vec::new());
     for host in hosts {
@@ -100,7 +100,7 @@ fn wanted<'a>(
     asked: Asked<'a>,
     host: &HostEntry,
     evidence: &mut Vec<String>,
-) -> Result<Edits<'a>, Refused> {
+) -> Result<Edits<'a>, Refusal> {
     let on = &host.name;
     let logs = logs_of(asked.model, host);
     let proxy = config::file(asked.model, on, ConfigKind::Haproxy, asked.now);

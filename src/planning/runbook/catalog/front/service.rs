@@ -3,7 +3,7 @@
 //! reach a broker stays open.
 
 use crate::action::ServiceOrder;
-use crate::model::host::UnitState;
+use crate::model::services::UnitState;
 use crate::model::source::config_files::ConfigKind;
 use crate::model::vip::VipView;
 use crate::model::vrrp::Daemon;
@@ -167,7 +167,7 @@ pub(in crate::runbook) fn plan(
     host: &HostName,
     program: Front,
     order: ServiceOrder,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let entry = find(asked, host, program)?;
     asked.reached(entry)?;
@@ -194,7 +194,7 @@ pub(in crate::runbook) fn plan(
     checks.plan(asked, effects, vec![step])
 }
 
-fn find<'a>(asked: Asked<'a>, host: &HostName, program: Front) -> Result<&'a HostEntry, Refused> {
+fn find<'a>(asked: Asked<'a>, host: &HostName, program: Front) -> Result<&'a HostEntry, Refusal> {
     let inventory = &asked.model.inventory;
     if let Some(entry) = inventory.host(host).filter(|entry| has(entry, program)) {
         return Ok(entry);

@@ -7,9 +7,9 @@ mod adverts;
 use super::lb_deploy;
 use crate::blueprint::keepalived::Instance;
 use crate::blueprint::keepalived::place::{Obstacle, Placed, edit};
-use crate::model::host::HostAddress;
 use crate::model::name::RunId;
 use crate::model::observation::FailureKind;
+use crate::model::services::HostAddress;
 use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::vrrp::VrrpInstance;
 use crate::runbook::checks::{FRONT_SERVES, VRRP_AGREED};
@@ -97,7 +97,7 @@ pub(in crate::runbook) fn plan(
     hosts: &[HostName],
     adopt: Option<&Shown>,
     undo: Option<&RunId>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let all: Vec<&HostEntry> = model.inventory.vrrp_hosts().collect();
     let meant = meant(asked, all, hosts, Front::Keepalived)?;
@@ -157,7 +157,7 @@ pub(in crate::runbook) fn files<'a>(
     adopt: Option<&Shown>,
     theirs: Theirs,
     held: Option<&HostName>,
-) -> Result<VrrpFiles<'a>, Refused> {
+) -> Result<VrrpFiles<'a>, Refusal> {
     let inventory = &asked.model.inventory;
     let all: Vec<&HostEntry> = inventory.vrrp_hosts().collect();
     let (mut speakers, mut files) = (Vec::new(), Files::default());
@@ -215,7 +215,7 @@ pub(in crate::runbook) fn files<'a>(
 }
 
 /// Refuses if somebody set the VIP on a host by hand: keepalived on another host would take it too.
-fn not_by_hand(asked: Asked<'_>, held: Option<&HostName>) -> Result<(), Refused> {
+fn not_by_hand(asked: Asked<'_>, held: Option<&HostName>) -> Result<(), Refusal> {
     let speaks = |host: &HostName| {
         let entry = asked.model.inventory.host(host);
         let speaks =
@@ -352,7 +352,7 @@ fn instance(
     at: usize,
     host: &HostEntry,
     all: &[&HostEntry],
-) -> Result<Instance, Refused> {
+) -> Result<Instance, Refusal> {
     let inventory = &asked.model.inventory;
     let wanted = &inventory.blueprint;
     let (interface, own) = place(asked, host)?;
@@ -394,7 +394,7 @@ fn instance(
 }
 
 /// The interface on which a host sends adverts to the others, with its address there.
-fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refused> {
+fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refusal> {
     let (model, inventory) = (asked.model, &asked.model.inventory);
     let report = model.address(&host.name, asked.now);
     let Some(report) = report else {

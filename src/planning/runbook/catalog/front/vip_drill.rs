@@ -102,7 +102,7 @@ struct Scene<'a> {
     patience: Duration,
 }
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let mut checks = Checks::new(asked.action);
     let vips = model.vips(now);
@@ -161,7 +161,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Draft,
 }
 
 /// Whether this can fail on the host, and be measured from here.
-fn possible(asked: Asked<'_>, from: &HostEntry, mode: Failing) -> Result<(), Refused> {
+fn possible(asked: Asked<'_>, from: &HostEntry, mode: Failing) -> Result<(), Refusal> {
     let on = &from.name;
     let mut checks = Checks::new(asked.action);
     if matches!(mode, Failing::Haproxy | Failing::Hang) && from.balancer.is_none() {
@@ -180,7 +180,7 @@ fn cut_off<'a>(
     asked: Asked<'a>,
     from: &HostEntry,
     mode: Failing,
-) -> Result<Option<&'a NodeName>, Refused> {
+) -> Result<Option<&'a NodeName>, Refusal> {
     let nodes = asked.model.inventory.nodes();
     let nodes = nodes.filter(|(host, _)| mode == Failing::Host && host.machine == from.machine);
     let nodes: Vec<&NodeName> = nodes.map(|(_, node)| node).collect();

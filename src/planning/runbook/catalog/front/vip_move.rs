@@ -55,7 +55,7 @@ fn standbys(asking: &Asking<'_>) -> Prompt {
     Prompt::pick(std::iter::once(any).chain(choices).collect())
 }
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Result<Draft, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let mut checks = Checks::new(asked.action);
     let vips = model.vips(now);
@@ -94,7 +94,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Resul
 pub(in crate::runbook) fn holder<'a>(
     asked: Asked<'a>,
     vips: &[VipView],
-) -> Result<&'a HostEntry, Refused> {
+) -> Result<&'a HostEntry, Refusal> {
     let mut holders: Vec<&HostName> = vips.iter().flat_map(|vip| &vip.holders).collect();
     holders.dedup();
     let reason = match holders.as_slice() {

@@ -57,7 +57,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Beyond this share of the memory the system itself may run short.
 const LAST_SAFE: u8 = 80;
 
-pub(in crate::runbook) fn plan(target: Target<'_>, limit: AlarmLimit) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, limit: AlarmLimit) -> Result<Draft, Refusal> {
     let (model, node, now) = (target.model, target.node, target.now);
     let mut checks = Checks::of_change(target);
     let resource = limit.resource();

@@ -51,7 +51,7 @@ fn stopped(asking: &Asking<'_>) -> Prompt {
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<Draft, Refusal> {
     let from = source(asked, nodes)?;
     let wanted = wanted(asked, nodes, from);
     let mut checks = Checks::new(asked.action);
@@ -83,7 +83,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, nodes: &[NodeName]) -> Result<D
 
 /// The node whose cookie is used: a member that runs and answers; if no node answers, the first
 /// declared node that is not to be changed itself.
-fn source<'a>(asked: Asked<'a>, nodes: &[NodeName]) -> Result<&'a NodeName, Refused> {
+fn source<'a>(asked: Asked<'a>, nodes: &[NodeName]) -> Result<&'a NodeName, Refusal> {
     let (model, mut checks) = (asked.model, Checks::new(asked.action));
     if model.views(asked.now).next().is_some() {
         let via = asked.via(None, None)?;
@@ -130,7 +130,7 @@ fn is_shared(asked: Asked<'_>, node: &NodeName, from: &NodeName) -> bool {
 }
 
 /// A cookie must not change under a running member: that would cut it off.
-fn untouched(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+fn untouched(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     checks.require(target, Target::is_seen, "so its disk cannot be read")?;
     let node = target.node;
     let own = &target.host.name;

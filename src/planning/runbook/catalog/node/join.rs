@@ -5,9 +5,9 @@
 use super::leave::{removing, weigh_streams};
 use super::replication;
 use super::wipe;
-use crate::model::host::UnitState;
 use crate::model::releases::Feature;
 use crate::model::run_facts::Condition;
+use crate::model::services::UnitState;
 use crate::runbook::judge::joining::holds_nothing;
 use crate::runbook::loss::Consent;
 use crate::runbook::prelude::*;
@@ -115,7 +115,7 @@ const JOIN_DEADLINE: Duration = Duration::from_secs(300);
 /// A virtual host starts with its node; large ones must read their message stores.
 const VHOSTS_DEADLINE: Duration = Duration::from_secs(180);
 
-pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal> {
     let (node, via) = (target.node, target.through());
     if kind == NodeType::Ram
         && let Some(reason) = target.model.capability(target.now).lacks_ram()
@@ -163,7 +163,7 @@ pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Dra
 /// Like `join`, after the cluster has forgotten its old records of the node. A node that cannot
 /// boot starts with an empty disk: it considers itself a member of a cluster that has forgotten it,
 /// or its data is unusable.
-pub(in crate::runbook) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let (listed, cannot_boot) = (target.is_listed(), cannot_boot(target));
     let mut checks = joining(target);
     if cannot_boot {
@@ -314,7 +314,7 @@ fn joining(target: Target<'_>) -> Checks<'_> {
     checks
 }
 
-fn startable(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+fn startable(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     let (node, host) = (target.node, &target.host.name);
     checks.require(
         target,

@@ -77,7 +77,7 @@ pub(in crate::runbook) static FORGET: Entry = RunbookSpec {
 const RESET_DEADLINE: Duration = Duration::from_secs(300);
 const FORGET_DEADLINE: Duration = Duration::from_secs(180);
 
-pub(in crate::runbook) fn leave(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn leave(target: Target<'_>) -> Result<Draft, Refusal> {
     let node = target.node;
     let mut checks = Checks::new(target.action);
     checks.refuse_blank(target)?;
@@ -134,7 +134,7 @@ fn going(
     mut checks: Checks<'_>,
     fate: String,
     steps: Vec<Step>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let servers = Servers::of(target);
     let (files, risks) = file::out(target.into(), std::slice::from_ref(target.node));
     let (mut before, mut blast) = (vec![target.others_unchanged()], Vec::new());
@@ -155,7 +155,7 @@ fn going(
     Ok(plan.closing(closing).copying(target.kept()))
 }
 
-fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     let (node, via) = (target.node, target.through());
     if target.is_listed() {
         checks.of_removal(target);
@@ -218,7 +218,7 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused>
 pub(in crate::runbook) fn keep_streams(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let Target {
         model, node, now, ..
     } = target;
@@ -242,7 +242,7 @@ pub(in crate::runbook) fn keep_streams(
     )
 }
 
-pub(in crate::runbook) fn forget(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn forget(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     let steps = if target.is_blank() {
         // It takes no part in any quorum, but the others only forget a node that is down.

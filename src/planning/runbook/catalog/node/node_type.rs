@@ -52,7 +52,7 @@ fn becomes(asking: &Asking<'_>) -> Prompt {
 
 const DEADLINE: Duration = Duration::from_secs(120);
 
-pub(in crate::runbook) fn plan(target: Target<'_>, kind: NodeType) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal> {
     let node = target.node;
     let mut checks = Checks::new(target.action);
     if let Some(reason) = target.model.capability(target.now).lacks_ram() {

@@ -180,7 +180,7 @@ fn manner(asking: &Asking<'_>) -> Prompt {
     }
 }
 
-pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refusal> {
     stopping_app(
         target,
         "stops its app",
@@ -189,7 +189,7 @@ pub(in crate::runbook) fn stop_app(target: Target<'_>) -> Result<Draft, Refused>
 }
 
 /// If the app is already stopped, it is only started.
-pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refusal> {
     refuse_if_removed(target, &mut Checks::new(target.action))?;
     let start = target.after_cleanup(vec![target.start_app()]);
     stopping_app(
@@ -200,7 +200,7 @@ pub(in crate::runbook) fn restart_app(target: Target<'_>) -> Result<Draft, Refus
 }
 
 /// Refuses to start the app of a node that its cluster removed while it was down.
-fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     if target.is_running() || !target.beside_a_member().is_forgotten() {
         return Ok(());
     }
@@ -210,7 +210,7 @@ fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), 
     checks.refuse(reason, Advice::from(Runbook::Rejoin.on(node)))
 }
 
-fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draft, Refused> {
+fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     checks.of_stop(target, "the app is already stopped: clients lose nothing");
     checks.require(
@@ -225,7 +225,7 @@ fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draf
     )
 }
 
-pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::of_start(target);
     refuse_if_removed(target, &mut checks)?;
     checks.require(
@@ -237,7 +237,7 @@ pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Draft, Refused
     checks.plan(target, Vec::new(), steps)
 }
 
-pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     let mut blast = Vec::new();
     if target.draining() {
@@ -257,7 +257,7 @@ pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Draft, Refused> {
     checks.plan(target, blast, rotation::stopped(target, target.drain()))
 }
 
-pub(in crate::runbook) fn revive(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn revive(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::of_start(target);
     checks.require(target, Target::is_running, ONLY_RUNNING)?;
     let steps = rotation::started(target, vec![target.revive()]);
@@ -266,7 +266,7 @@ pub(in crate::runbook) fn revive(target: Target<'_>) -> Result<Draft, Refused> {
 
 const ONLY_RUNNING: &str = "and only a running member can be in maintenance mode";
 
-pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::of_start(target);
     checks.make(&DATA_THERE, target);
     let fits = |target: Target<'_>| {
@@ -285,7 +285,7 @@ pub(in crate::runbook) fn start_node(target: Target<'_>) -> Result<Draft, Refuse
 pub(in crate::runbook) fn stop_node(
     target: Target<'_>,
     manner: StopManner,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     if manner == StopManner::Kill {
         return kill(target);
     }
@@ -294,7 +294,7 @@ pub(in crate::runbook) fn stop_node(
 }
 
 /// If it is already down, it is only started.
-pub(in crate::runbook) fn restart_node(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn restart_node(target: Target<'_>) -> Result<Draft, Refusal> {
     let (mut checks, step) = to_stop(target);
     checks.make(&DATA_THERE, target);
     let start = target.after_cleanup(target.unlimited(target.start_node()));
@@ -323,7 +323,7 @@ fn when_asked(
     mut checks: Checks<'_>,
     verb: &str,
     steps: Vec<Step>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let hangs_not = |target: Target<'_>| target.state != NodeState::Hung;
     checks.require(target, hangs_not, "so it would not stop normally")?;
     checks.require(target, Target::is_seen, UNSEEN)?;
@@ -334,7 +334,7 @@ const UNSEEN: &str = "so rmqtop cannot tell what it would stop";
 
 /// Plans the kill of a node that no longer answers, so no report from it can forbid this. A running
 /// node is not killed.
-fn kill(target: Target<'_>) -> Result<Draft, Refused> {
+fn kill(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     checks.make(&FRESH, target);
     for check in [&CAPABILITY, &PARTITION, &COMPANY, &BALANCERS, &DRAINABLE] {

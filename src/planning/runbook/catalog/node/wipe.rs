@@ -1,7 +1,7 @@
 //! Owns `wipe`: the data of a node that is not a member is moved aside, and the node starts blank.
 //! Nothing is deleted: the copy stays next to it until a person removes it.
 
-use crate::model::data::DataState;
+use crate::model::data_directory::DataState;
 use crate::model::name::{DataPath, Stamp};
 use crate::runbook::judge::disk;
 use crate::runbook::prelude::*;
@@ -46,7 +46,7 @@ pub(in crate::runbook) static WIPE: Entry = RunbookSpec {
 const DEADLINE: Duration = Duration::from_secs(60);
 const SET_ASIDE: &str = "set-aside";
 
-pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
     let node = target.node;
     let blank = Question::blank(node);
     let blankness = blank.evaluate(target.model, target.now);
@@ -96,7 +96,7 @@ pub(in crate::runbook) struct OnNothing {
 /// # Errors
 ///
 /// A refusal if its host does not report where its data is.
-pub(in crate::runbook) fn on_nothing(target: Target<'_>) -> Result<OnNothing, Refused> {
+pub(in crate::runbook) fn on_nothing(target: Target<'_>) -> Result<OnNothing, Refusal> {
     let node = target.node;
     let data = disk::data(target.model, node, target.now)
         .map_err(|words| Checks::new(target.action).refused(words))?;

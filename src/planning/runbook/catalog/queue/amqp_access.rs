@@ -2,12 +2,12 @@
 
 use crate::invocation::messages::{AmqpAddress, MessageCall, Taking};
 use crate::model::broker::QueueFacts;
-use crate::model::fate::Outcome;
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::{Queue, Topology};
-use crate::model::fate::transfer::CONVERSION;
 use crate::model::inventory::AmqpTls;
 use crate::model::inventory::amqp_route::Origin;
+use crate::model::message_loss::Outcome;
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::{Queue, Topology};
+use crate::model::message_loss::transfer::CONVERSION;
 use crate::model::releases::Feature;
 use crate::runbook::effect::Kind as EffectKind;
 use crate::runbook::judge::fate::known;
@@ -34,7 +34,7 @@ pub(in crate::runbook) fn source<'t>(
     target: Target<'_>,
     (vhost, name): (&VhostName, &QueueName),
     checks: &mut Checks<'_>,
-) -> Result<&'t Queue, Refused> {
+) -> Result<&'t Queue, Refusal> {
     let found = known(topology, target.model, vhost, name, target.now);
     let queue = found.map_err(|gap| checks.refused(gap.words()))?;
     if queue.settings.kind == Kind::Quorum && queue.settings.has_single_active_consumer {
@@ -95,7 +95,7 @@ pub(in crate::runbook) fn step(
     deadline: Duration,
     call: MessageCall,
     proof: Question,
-) -> Result<Step, Refused> {
+) -> Result<Step, Refusal> {
     let at = address(target, checks)?;
     let step = target.step(id, title, deadline);
     Ok(step
@@ -108,7 +108,7 @@ pub(in crate::runbook) fn step(
 pub(in crate::runbook) fn address(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<AmqpAddress, Refused> {
+) -> Result<AmqpAddress, Refusal> {
     let Some((port, with_tls)) = target.model.message_port(target.node) else {
         if target.model.inventory.amqp.tls == AmqpTls::LikeApi {
             return checks.refuse(
@@ -174,7 +174,7 @@ pub(in crate::runbook) fn taken(
     row: &QueueRow,
     limit: u64,
     checks: &mut Checks<'_>,
-) -> Result<u64, Refused> {
+) -> Result<u64, Refusal> {
     let queue = &row.name;
     match row.figures().ready {
         None => checks.refuse(
@@ -185,7 +185,7 @@ pub(in crate::runbook) fn taken(
             // The broker counts newly published messages within seconds.
             let refusal = checks.refused(format!("no message is ready in {queue}"));
             let may_pass = true;
-            Err(Refused {
+            Err(Refusal {
                 may_pass,
                 instead: Some(advice!(
                     "{} shows where messages wait, and which are unacknowledged",

@@ -3,7 +3,7 @@
 
 use super::policy;
 use crate::invocation::api::ApiCall;
-use crate::model::client::ConnectionRow;
+use crate::model::connections::ConnectionRow;
 use crate::model::list::Page;
 use crate::model::policy::given_name;
 use crate::runbook::arg::Answers;
@@ -124,7 +124,7 @@ pub(in crate::runbook) fn plan(
     connections: &[Shown],
     user: Option<&Shown>,
     reason: &Shown,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let names = connections.iter().chain(user).map(Shown::raw);
     let mut checks = policy::changing(target, names)?;
     let (answer, rows) = meant(target, connections, user);

@@ -3,8 +3,8 @@
 
 use crate::invocation::quoted;
 use crate::invocation::scan::ExportFile;
-use crate::model::fate::topology::Contents;
 use crate::model::format::bytes;
+use crate::model::message_loss::topology::Contents;
 use crate::model::queue::is_unavailable;
 use crate::runbook::arg::Answers;
 use crate::runbook::hint::{Hint, Typing};
@@ -114,7 +114,7 @@ impl Answers {
 pub(in crate::runbook) fn new_file(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<String, Refused> {
+) -> Result<String, Refusal> {
     match &target.model.new_file {
         Some(Ok(path)) => Ok(path.clone()),
         Some(Err(why)) => checks.refuse(
@@ -129,7 +129,7 @@ pub(in crate::runbook) fn new_file(
 pub(super) fn export_file(
     target: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<ExportFile, Refused> {
+) -> Result<ExportFile, Refusal> {
     Ok(ExportFile {
         path: new_file(target, checks)?,
         exported: target.now.wall.to_string(),

@@ -143,7 +143,7 @@ pub(in crate::runbook) fn majority(
     vhost: &VhostName,
     pattern: &Shown,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     still_mirrors(target, vhost)?;
     let mut members = target.model.members();
     members.retain(|node| target.model.is_member(node, target.now) != Some(false));
@@ -177,7 +177,7 @@ pub(in crate::runbook) fn sync(
     target: Target<'_>,
     vhost: &VhostName,
     queue: &QueueName,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     still_mirrors(target, vhost)?;
     let mut checks = policy::changing(target, [vhost.0.raw(), queue.0.raw()])?;
     let row = mirrored(target, vhost, queue, &mut checks)?;
@@ -239,7 +239,7 @@ fn mirrored<'a>(
     vhost: &VhostName,
     queue: &QueueName,
     checks: &mut Checks<'_>,
-) -> Result<&'a QueueRow, Refused> {
+) -> Result<&'a QueueRow, Refusal> {
     let (rows, gap) = target.model.queue_rows(target.now);
     let Some(row) = rows
         .iter()
@@ -269,7 +269,7 @@ fn mirrored<'a>(
 }
 
 /// Refuses if the release has no mirrors any more.
-fn still_mirrors(target: Target<'_>, vhost: &VhostName) -> Result<(), Refused> {
+fn still_mirrors(target: Target<'_>, vhost: &VhostName) -> Result<(), Refusal> {
     let Some(reason) = lacks_mirrors(target.model, target.now) else {
         return Ok(());
     };

@@ -8,9 +8,9 @@ use super::{amqp_access, scan_limits};
 use crate::action::Selection;
 use crate::invocation::messages::{Destination, HELD, MessageCall, MessageMove};
 use crate::invocation::scan::{Holding, MessageScan, Outlet};
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::{Load, Queue, Topology};
 use crate::model::message::choice::{FilterError, MessageFilter};
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::{Load, Queue, Topology};
 use crate::model::name::MessageDigest;
 use crate::model::subject::Subject;
 use crate::runbook::judge::queue::unblocked;
@@ -65,7 +65,7 @@ impl<'a> Batch<'a> {
             outlet,
         }: Request<'_>,
         consent: Consent,
-    ) -> Result<(Checks<'a>, Self), Refused> {
+    ) -> Result<(Checks<'a>, Self), Refusal> {
         let (mut checks, mut rows) = of_queues(target, vhost, queues)?;
         let is_stream = |row: &&QueueRow| row.queue_type == Some(QueueType::Stream);
         if let Some(row) = rows.iter().find(is_stream).filter(|_| !outlet.removes()) {
@@ -141,7 +141,7 @@ impl<'a> Batch<'a> {
         checks: &mut Checks<'_>,
         (queue, count): (&'a Queue, u64),
         consent: Consent,
-    ) -> Result<Part<'a>, Refused> {
+    ) -> Result<Part<'a>, Refusal> {
         let count = if self.only.is_empty() {
             count
         } else {
@@ -280,7 +280,7 @@ impl<'a> Batch<'a> {
         to: &Destination,
         (scope, accepted): (Option<&Subject>, &Vec<QueueName>),
         mut describe: impl FnMut(&MessageMove) -> (String, Question),
-    ) -> Result<Vec<Step>, Refused> {
+    ) -> Result<Vec<Step>, Refusal> {
         let step = |(place, part): (usize, &Part<'_>)| {
             let row = &part.queue.row;
             let call = MessageMove {
@@ -313,7 +313,7 @@ impl<'a> Batch<'a> {
         &self,
         checks: &mut Checks<'_>,
         verb: &str,
-    ) -> Result<Vec<Step>, Refused> {
+    ) -> Result<Vec<Step>, Refusal> {
         self.steps(
             checks,
             verb,

@@ -273,7 +273,7 @@ pub(in crate::runbook) fn set(
     target: Target<'_>,
     rule: &PolicyRule,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (vhost, name) = (&rule.vhost, &rule.name);
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let support = Support::of(target.model, target.now);
@@ -318,7 +318,7 @@ pub(in crate::runbook) fn clear(
     vhost: &VhostName,
     name: &PolicyName,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let before = Policies::of(known(target), vhost, Support::of(target.model, target.now));
     let (rows, _) = target.model.queue_rows(target.now);
@@ -368,7 +368,7 @@ fn only_waiting(
     target: Target<'_>,
     behind: &[&QueueRow],
     proof: [Question; 2],
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let title = "wait until the queues follow the policies".to_owned();
     let step = target
         .step("await-policy", title, DEADLINE)
@@ -396,7 +396,7 @@ fn way_back(now: &Policies, vhost: &VhostName, name: &PolicyName) -> Option<Acti
 pub(in crate::runbook) fn changing<'a, 'n>(
     target: Target<'a>,
     names: impl IntoIterator<Item = &'n str>,
-) -> Result<Checks<'a>, Refused> {
+) -> Result<Checks<'a>, Refusal> {
     if names.into_iter().all(can_be_addressed) {
         return Ok(Checks::of_change(target));
     }

@@ -9,9 +9,9 @@ use super::{amqp_access, policy, saving_removal};
 use crate::invocation::api::ApiCall;
 use crate::invocation::messages::{CheckedDelete, MessageCall};
 use crate::model::broker::QueueFigures;
-use crate::model::fate::settings::Series;
-use crate::model::fate::topology::Contents;
 use crate::model::list::Tally;
+use crate::model::message_loss::settings::Series;
+use crate::model::message_loss::topology::Contents;
 use crate::model::queue::Condition;
 use crate::model::releases::Feature;
 use crate::runbook::catalog::routes::rerouting::{self, deletion};
@@ -185,7 +185,7 @@ pub(in crate::runbook) fn purge(
     target: Target<'_>,
     vhost: &VhostName,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
     let mut plan = if target.action.options().needs_amqp() {
         saving_removal::purge(target, (vhost, &queues), consent)
@@ -200,7 +200,7 @@ fn purge_whole(
     target: Target<'_>,
     vhost: &VhostName,
     queues: &[QueueName],
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     let answers = rows.iter().map(purgeable);
     checks.found(&QUEUE_PURGEABLE, Judgement::gravest(answers));
@@ -282,12 +282,12 @@ pub(in crate::runbook) fn delete(
     vhost: &VhostName,
     only: &[Condition],
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
     let mut plan = if target.action.options().needs_amqp() {
         saving_removal::delete(target, (vhost, &queues), only, consent)
     } else {
-        delete_whole(target, vhost, &queues, only, consent).map_err(|refusal| Refused {
+        delete_whole(target, vhost, &queues, only, consent).map_err(|refusal| Refusal {
             may_pass: refusal.may_pass
                 || only.contains(&Condition::IfEmpty) && may_be_emptied(target, vhost, &queues),
             ..refusal
@@ -324,7 +324,7 @@ fn delete_whole(
     queues: &[QueueName],
     only: &[Condition],
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     check_conditions(&rows, only, &mut checks)?;
     let is_quorum = |row: &QueueRow| row.queue_type == Some(QueueType::Quorum);
@@ -384,7 +384,7 @@ fn check_conditions(
     rows: &[QueueRow],
     only: &[Condition],
     checks: &mut Checks<'_>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     for (check, condition, judge) in CONDITIONS {
         let answer = if only.contains(&condition) {
             Judgement::gravest(rows.iter().map(judge))
@@ -433,7 +433,7 @@ pub(in crate::runbook) fn of_queues<'a>(
     target: Target<'a>,
     vhost: &VhostName,
     queues: &[QueueName],
-) -> Result<(Checks<'a>, Vec<QueueRow>), Refused> {
+) -> Result<(Checks<'a>, Vec<QueueRow>), Refusal> {
     let names = queues.iter().map(|queue| queue.0.raw());
     let mut checks = policy::changing(target, names.chain([vhost.0.raw()]))?;
     let found = queues.iter();

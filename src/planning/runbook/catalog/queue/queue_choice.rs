@@ -7,8 +7,8 @@ use super::move_steps::{Batch, Request};
 use super::queue_names::{MOST, named};
 use crate::action::{Options, Selection};
 use crate::invocation::scan::{ExportFile, Outlet};
-use crate::model::fate::migration::is_auxiliary;
-use crate::model::fate::topology::Topology;
+use crate::model::message_loss::migration::is_auxiliary;
+use crate::model::message_loss::topology::Topology;
 use crate::model::policy::pattern::Pattern;
 use crate::runbook::arg::Answers;
 use crate::runbook::loss::Consent;
@@ -121,7 +121,7 @@ pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
 pub(super) fn queues(
     target: Target<'_>,
     vhost: &VhostName,
-) -> Result<(Vec<QueueName>, Option<Effect>), Refused> {
+) -> Result<(Vec<QueueName>, Option<Effect>), Refusal> {
     let (options, mut checks) = (target.action.options(), Checks::new(target.action));
     let Some(pattern) = &options.pattern else {
         return Ok((target.action.source_queues().to_vec(), None));
@@ -166,7 +166,7 @@ pub(super) fn batch<'a>(
     topology: &'a Topology,
     (vhost, queues): (&VhostName, &[QueueName]),
     consent: Consent,
-) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refused> {
+) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refusal> {
     let options = target.action.options();
     let file = options
         .save

@@ -86,7 +86,7 @@ pub(in crate::runbook) fn plan(
     (vhost, queue): (&VhostName, &QueueName),
     (filter, which): (Option<&Shown>, &Selection),
     (remove, consent): (Option<&Shown>, Consent),
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let file = export_file(target, &mut Checks::new(target.action))?;
     let outlet = match remove {
         Some(_) => Outlet::File(file.clone()),

@@ -6,10 +6,10 @@ use super::policy::{self, VHOST};
 use super::target_queue::{CREATE, REKEY, TO, TargetQueue, key_effect};
 use crate::invocation::messages::{Destination, MessageCall, MessageMove, Taking, window};
 use crate::invocation::scan::MessageImport;
-use crate::model::fate::Outcome;
-use crate::model::fate::topology::{Load, Topology};
-use crate::model::fate::transfer::{FOREIGN_USER_ID, REPUBLISHING};
 use crate::model::message::export::{ExportSummary, Exported};
+use crate::model::message_loss::Outcome;
+use crate::model::message_loss::topology::{Load, Topology};
+use crate::model::message_loss::transfer::{FOREIGN_USER_ID, REPUBLISHING};
 use crate::model::policy::given_name;
 use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
@@ -104,7 +104,7 @@ fn chosen(
     summary: &ExportSummary,
     from: Option<&QueueName>,
     checks: &mut Checks<'_>,
-) -> Result<Exported, Refused> {
+) -> Result<Exported, Refusal> {
     let names: Vec<&QueueName> = summary.queues.keys().flatten().collect();
     let instead = || format!("choose with --from: it has those of {}", some(&names));
     if let Some(from) = from {
@@ -134,7 +134,7 @@ fn require_size(
     model: &Model,
     exported: &Exported,
     checks: &mut Checks<'_>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     match exported.largest.zip(model.max_message_size()) {
         Some((largest, most)) if largest.bytes > most => checks.refuse(
             format!(
@@ -153,7 +153,7 @@ fn weigh(
     (receiver, topology, to): (&TargetQueue<'_>, &Topology, &QueueName),
     exported: &Exported,
     consent: Consent,
-) -> Result<Outcome, Refused> {
+) -> Result<Outcome, Refusal> {
     let load = |messages, bytes| Load {
         messages: Some(messages),
         bytes: Some(bytes),
@@ -213,7 +213,7 @@ pub(in crate::runbook) fn plan(
     (vhost, to): (&VhostName, &QueueName),
     (from, create): (Option<&QueueName>, Option<&Shown>),
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Target { model, now, .. } = target;
     let mut checks = policy::changing(target, [vhost.0.raw(), to.0.raw()])?;
     let summary = match &model.message_file {

@@ -11,10 +11,10 @@ use crate::action::Selection;
 use crate::invocation::messages::{MessageCall, MessageLook};
 use crate::invocation::scan::Outlet;
 use crate::model::broker::QueueRow;
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::Queue;
-use crate::model::fate::transfer::PAST_LIMIT;
 use crate::model::message::Start;
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::Queue;
+use crate::model::message_loss::transfer::PAST_LIMIT;
 use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
@@ -87,7 +87,7 @@ pub(in crate::runbook) fn plan(
     limit: u64,
     from: Start,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (queues, options) = (target.action.source_queues(), target.action.options());
     let name = queues
         .first()
@@ -135,7 +135,7 @@ fn search(
     (vhost, name): (&VhostName, &QueueName),
     (filter, limit): (Option<&str>, u64),
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let topology = target.model.topology(vhost, [name], target.now);
     let request = Request {
         vhost,

@@ -9,7 +9,7 @@ use super::target_queue::{CREATE, REKEY, TO, TargetQueue, key_effect};
 use crate::action::Selection;
 use crate::invocation::messages::Destination;
 use crate::invocation::scan::Outlet;
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::topology::Queue;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 
@@ -106,7 +106,7 @@ pub(in crate::runbook) fn plan(
     to: &QueueName,
     which: &Selection,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (from, options) = (target.action.source_queues(), target.action.options());
     let sources = target.model.topology(vhost, from, target.now);
     let request = Request {

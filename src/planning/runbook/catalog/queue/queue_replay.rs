@@ -10,9 +10,9 @@ use super::target_queue::{REKEY, key_effect};
 use crate::action::{ReplayInto, Selection};
 use crate::invocation::messages::Destination;
 use crate::invocation::scan::Outlet;
-use crate::model::fate::replay::Audience;
-use crate::model::fate::topology::{Load, Queue, Topology};
-use crate::model::fate::{Fate, Outcome};
+use crate::model::message_loss::replay::Audience;
+use crate::model::message_loss::topology::{Load, Queue, Topology};
+use crate::model::message_loss::{Fate, Outcome};
 use crate::runbook::effect::Weight;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
@@ -102,7 +102,7 @@ pub(in crate::runbook) fn plan(
     into: ReplayInto,
     which: &Selection,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (queues, options) = (target.action.source_queues(), target.action.options());
     let (topology, filter) = (
         target.model.topology(vhost, queues, target.now),

@@ -90,7 +90,7 @@ pub(in crate::runbook) fn plan(
     node: &NodeName,
     queues: &[QueueName],
     vhost: Option<&VhostName>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Asked { model, now, .. } = asked;
     let mut checks = Checks::new(asked.action);
     let alone = asked.at(node)?;
@@ -139,7 +139,7 @@ fn choose(
     target: Target<'_>,
     queues: &[QueueName],
     vhost: Option<&VhostName>,
-) -> Result<ReplicaChoice, Refused> {
+) -> Result<ReplicaChoice, Refusal> {
     let node = target.node;
     let answers = |it: Target<'_>| it.is_seen() && it.state != NodeState::Hung;
     checks.require(target, answers, "so its files cannot be replaced")?;
@@ -210,7 +210,7 @@ impl<'a> Repair<'a> {
     }
 
     /// Refuses a named queue that has no replica on the member.
-    fn refuse_strangers(&self, checks: &mut Checks<'_>) -> Result<(), Refused> {
+    fn refuse_strangers(&self, checks: &mut Checks<'_>) -> Result<(), Refusal> {
         let ReplicaChoice::Named(vhost, queues) = &self.choice else {
             return Ok(());
         };

@@ -54,7 +54,7 @@ const GROW_DEADLINE: Duration = Duration::from_secs(600);
 const SHRINK_DEADLINE: Duration = Duration::from_secs(300);
 const REBALANCE_DEADLINE: Duration = Duration::from_secs(300);
 
-pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Draft, Refusal> {
     let node = target.node;
     let mut checks = placing(target);
     checks.require(
@@ -162,7 +162,7 @@ pub(in crate::runbook) fn shrink_streams(target: Target<'_>) -> Step {
     .proved_by(streams_proof(target, None))
 }
 
-pub(in crate::runbook) fn shrink(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn shrink(target: Target<'_>) -> Result<Draft, Refusal> {
     let node = target.node;
     let mut checks = placing(target);
     checks.make(&REPLICAS, target);
@@ -185,7 +185,7 @@ pub(in crate::runbook) fn shrink_off(target: Target<'_>, off: &NodeName) -> Step
 }
 
 /// The target is the member that runs the command.
-pub(in crate::runbook) fn rebalance(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn rebalance(target: Target<'_>) -> Result<Draft, Refusal> {
     let blast = vec![Effect::interruption(
         "queues whose leader moves do not answer during the election",
     )];

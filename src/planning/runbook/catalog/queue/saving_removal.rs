@@ -5,7 +5,7 @@ use super::export_file::way_back;
 use super::purge_delete::{DEADLINE, copy_note, id, of_queues, purgeable};
 use super::queue_choice::batch;
 use crate::invocation::messages::{CheckedDelete, MessageCall};
-use crate::model::fate::topology::Contents;
+use crate::model::message_loss::topology::Contents;
 use crate::model::queue::Condition;
 use crate::runbook::catalog::routes::rerouting::deletion;
 use crate::runbook::judge::queue::{has_no_consumer, holds_none};
@@ -16,7 +16,7 @@ pub(super) fn purge(
     target: Target<'_>,
     (vhost, queues): (&VhostName, &[QueueName]),
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let topology = target.model.topology(vhost, queues, target.now);
     let (mut checks, batch, file) = batch(target, &topology, (vhost, queues), consent)?;
     let steps = batch.own_steps(&mut checks, "purge")?;
@@ -61,7 +61,7 @@ fn delete_steps(
     target: Target<'_>,
     checks: &mut Checks<'_>,
     (vhost, queues): (&VhostName, &[QueueName]),
-) -> Result<Vec<Step>, Refused> {
+) -> Result<Vec<Step>, Refusal> {
     let step = |(place, queue): (usize, &QueueName)| {
         let call = MessageCall::Delete(CheckedDelete {
             vhost: vhost.clone(),
@@ -82,7 +82,7 @@ pub(super) fn delete(
     (vhost, queues): (&VhostName, &[QueueName]),
     only: &[Condition],
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let topology = target.model.topology(vhost, queues, target.now);
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     let (mut steps, mut effects, mut closing) = (Vec::new(), Vec::new(), Vec::new());

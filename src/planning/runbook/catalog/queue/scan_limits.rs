@@ -2,10 +2,10 @@
 
 use crate::invocation::messages::HELD;
 use crate::invocation::scan::{Holding, TTL_SHARE};
-use crate::model::fate::settings::{Kind, Overflow};
-use crate::model::fate::topology::Queue;
-use crate::model::fate::{Fate, Share};
 use crate::model::format::{age, bytes};
+use crate::model::message_loss::settings::{Kind, Overflow};
+use crate::model::message_loss::topology::Queue;
+use crate::model::message_loss::{Fate, Share};
 use crate::model::source::settings::SettingsReport;
 use crate::runbook::loss::{self, Consent};
 use crate::runbook::prelude::*;

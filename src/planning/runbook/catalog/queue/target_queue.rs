@@ -4,8 +4,8 @@
 use super::amqp_access;
 use crate::invocation::messages::MessageCall;
 use crate::invocation::scan::NewQueue;
-use crate::model::fate::topology::{Load, Queue, Topology};
-use crate::model::fate::{Fate, Outcome};
+use crate::model::message_loss::topology::{Load, Queue, Topology};
+use crate::model::message_loss::{Fate, Outcome};
 use crate::model::policy::given_name;
 use crate::model::queue::NoQueue;
 use crate::runbook::judge::fate::known;
@@ -79,7 +79,7 @@ impl<'a> TargetQueue<'a> {
         topology: &mut Topology,
         (vhost, name): (&'a VhostName, &'a QueueName),
         create: Option<QueueType>,
-    ) -> Result<Self, Refused> {
+    ) -> Result<Self, Refusal> {
         let is_absent = matches!(model.queue_at(vhost, name, now), Err(NoQueue::Absent));
         let mut queue = Self {
             vhost,
@@ -125,7 +125,7 @@ impl<'a> TargetQueue<'a> {
         topology: &Topology,
         (load, instead): (Load, String),
         consent: Consent,
-    ) -> Result<Outcome, Refused> {
+    ) -> Result<Outcome, Refusal> {
         let outcome = topology.move_into(self.queue(checks, topology)?, load);
         self.judge(checks, &outcome, instead, consent);
         Ok(outcome)
@@ -135,7 +135,7 @@ impl<'a> TargetQueue<'a> {
         &self,
         checks: &mut Checks<'_>,
         topology: &'t Topology,
-    ) -> Result<&'t Queue, Refused> {
+    ) -> Result<&'t Queue, Refusal> {
         let queue = topology.queue(self.name);
         queue.ok_or_else(|| checks.refused(format!("{} is not known", self.name)))
     }
@@ -193,7 +193,7 @@ impl<'a> TargetQueue<'a> {
         &self,
         target: Target<'_>,
         checks: &mut Checks<'_>,
-    ) -> Result<Option<Step>, Refused> {
+    ) -> Result<Option<Step>, Refusal> {
         let Some(new) = self.new.clone() else {
             return Ok(None);
         };

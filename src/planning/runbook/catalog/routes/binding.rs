@@ -6,8 +6,8 @@ use super::{
     known_exchanges,
 };
 use crate::invocation::api::encoded;
-use crate::model::fate::route_change::Edit;
-use crate::model::fate::route_trace::{exchange_called, exchange_label};
+use crate::model::message_loss::route_change::Edit;
+use crate::model::message_loss::route_trace::{exchange_called, exchange_label};
 use crate::model::pairs;
 use crate::model::policy::{can_be_addressed, given_name};
 use crate::model::vhost::{BindingRow, Bound, is_built_in_type};
@@ -178,7 +178,7 @@ fn identity(binding: &BindingRow) -> Value {
     json!({ "routing_key": binding.key, "arguments": binding.arguments })
 }
 
-fn requested(target: Target<'_>) -> Result<(Site<'_>, BindingRow), Refused> {
+fn requested(target: Target<'_>) -> Result<(Site<'_>, BindingRow), Refusal> {
     let args: BindingArgs = target.action.read()?;
     let source = exchange_called(&args.exchange);
     let to = args.destination();
@@ -294,7 +294,7 @@ fn redistribution(kind: &str) -> Option<Effect> {
     })
 }
 
-pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let (mut site, binding) = requested(target)?;
     let kind = site.exchange(&binding.source)?.kind.as_str();
     let these = messages(kind, &binding);
@@ -325,7 +325,7 @@ fn way_back(site: &Site<'_>, edits: &[Edit]) -> Option<Action> {
 }
 
 /// The binding that is meant. Its arguments may be left out if no other has its key.
-fn existing<'a>(site: &mut Site<'a>, wanted: &BindingRow) -> Result<&'a BindingRow, Refused> {
+fn existing<'a>(site: &mut Site<'a>, wanted: &BindingRow) -> Result<&'a BindingRow, Refusal> {
     let between: Vec<&BindingRow> = site
         .report
         .bindings
@@ -359,7 +359,7 @@ fn existing<'a>(site: &mut Site<'a>, wanted: &BindingRow) -> Result<&'a BindingR
     }
 }
 
-pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let (mut site, wanted) = requested(target)?;
     let binding = existing(&mut site, &wanted)?;
     let steps = vec![unbind_step(&mut site, binding)?];
@@ -383,7 +383,7 @@ pub(in crate::runbook) fn unbind(target: Target<'_>, consent: Consent) -> Result
     ))
 }
 
-pub(super) fn unbind_step(site: &mut Site<'_>, binding: &BindingRow) -> Result<Step, Refused> {
+pub(super) fn unbind_step(site: &mut Site<'_>, binding: &BindingRow) -> Result<Step, Refusal> {
     let rows = looked_up(
         site.target,
         &listed(&site.vhost, &binding.source, &binding.to),

@@ -9,7 +9,7 @@ use super::binding::bind_step;
 use super::rerouting::Outlook;
 use super::{DEADLINE, exchange, queue_declare};
 use crate::invocation::api::{ApiCall, POLICYMAKERS};
-use crate::model::fate::route_change::{Alteration, Edit};
+use crate::model::message_loss::route_change::{Alteration, Edit};
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
 use crate::model::queue::settings::Keys;
 use crate::model::vhost::{BindingRow, Bound, ExchangeRow, is_built_in_type};

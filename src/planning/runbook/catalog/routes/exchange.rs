@@ -5,8 +5,8 @@ use super::{
     ARGUMENTS, DEADLINE, EXCHANGE, Site, WITH_ROUTES, inbound_bindings, known_exchanges, rerouting,
 };
 use crate::model::definitions::{Part, check_declaration};
-use crate::model::fate::route_change::Edit;
-use crate::model::fate::route_trace::exchange_called;
+use crate::model::message_loss::route_change::Edit;
+use crate::model::message_loss::route_trace::exchange_called;
 use crate::model::pairs;
 use crate::model::policy::given_name;
 use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
@@ -94,7 +94,7 @@ fn types() -> Subject {
     lookup("overview?columns=exchange_types", &["exchange_types"])
 }
 
-fn own_exchange<'a>(target: Target<'a>, name: &str) -> Result<Site<'a>, Refused> {
+fn own_exchange<'a>(target: Target<'a>, name: &str) -> Result<Site<'a>, Refusal> {
     if exchange_called(name).is_empty() || name.starts_with("amq.") {
         return Checks::new(target.action).refuse(
             "the exchanges whose names begin with amq. belong to the broker",
@@ -211,7 +211,7 @@ fn of_alternate(site: &Site<'_>, new: &ExchangeRow) -> Option<Effect> {
     }))
 }
 
-pub(in crate::runbook) fn declare(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn declare(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let args: ExchangeArgs = target.action.read()?;
     let name = Shown::new(&args.exchange);
     let mut site = own_exchange(target, &args.exchange)?;
@@ -262,7 +262,7 @@ pub(in crate::runbook) fn declare(target: Target<'_>, consent: Consent) -> Resul
         .undone_with(undo))
 }
 
-pub(in crate::runbook) fn delete(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn delete(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let ExchangeArgs { exchange: name, .. } = target.action.read()?;
     let mut site = own_exchange(target, &name)?;
     site.exchange(&name)?;
@@ -305,7 +305,7 @@ pub(in crate::runbook) fn delete(target: Target<'_>, consent: Consent) -> Result
     ))
 }
 
-fn validate(site: &mut Site<'_>, body: &Value) -> Result<(), Refused> {
+fn validate(site: &mut Site<'_>, body: &Value) -> Result<(), Refusal> {
     let listed = looked_up(site.target, &types())
         .unwrap_or_default()
         .iter()

@@ -45,7 +45,7 @@ pub(super) fn removal(
     site: &mut Site<'_>,
     exchange: &str,
     consent: Consent,
-) -> Result<(Vec<Step>, Option<Effect>), Refused> {
+) -> Result<(Vec<Step>, Option<Effect>), Refusal> {
     let Target { model, now, .. } = site.target;
     let bindings = rerouted(model, &site.vhost, exchange, now);
     if bindings.is_empty() {

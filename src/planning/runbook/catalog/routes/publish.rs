@@ -3,9 +3,9 @@
 use super::{ARGUMENTS, EXCHANGE, KEY, Site, WITH_ROUTES, known_exchanges};
 use crate::invocation::live::{Content, Publication};
 use crate::invocation::messages::MessageCall;
-use crate::model::fate::route_change::Alteration;
-use crate::model::fate::route_trace::{Envelope, Trace, exchange_called, exchange_label};
 use crate::model::format::bytes;
+use crate::model::message_loss::route_change::Alteration;
+use crate::model::message_loss::route_trace::{Envelope, Trace, exchange_called, exchange_label};
 use crate::model::pairs;
 use crate::model::queue::settings::Keys;
 use crate::model::vhost::Bound;
@@ -255,7 +255,7 @@ fn effects(site: &Site<'_>, trace: &Trace, length: u64) -> Vec<Effect> {
     effects
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let model = target.model;
     let args: PublishArgs = target.action.read()?;
     let mut site = Site::of(target, &[])?;
@@ -331,7 +331,7 @@ pub(super) fn exists(vhost: &VhostName, exchange: &Shown) -> Question {
 }
 
 /// The route of a message that the broker would take, and that a queue may get.
-fn deliverable(site: &mut Site<'_>, envelope: &Envelope) -> Result<Trace, Refused> {
+fn deliverable(site: &mut Site<'_>, envelope: &Envelope) -> Result<Trace, Refusal> {
     let Target { model, now, .. } = site.target;
     let label = exchange_label(&envelope.exchange);
     if site.exchange(&envelope.exchange)?.is_internal {

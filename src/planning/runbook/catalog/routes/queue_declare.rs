@@ -2,9 +2,9 @@
 
 use super::{ARGUMENTS, DEADLINE, Site, WITH_ROUTES};
 use crate::model::definitions::{Part, check_declaration, is_queue_argument};
-use crate::model::fate::route_change::{Alteration, Edit, QueueDeclaration};
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::route_change::{Alteration, Edit, QueueDeclaration};
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::Queue;
 use crate::model::pairs;
 use crate::model::policy::effect::Policies;
 use crate::model::policy::keys::KEYS;
@@ -59,7 +59,7 @@ pub(in crate::runbook::catalog) fn validate(
     site: &mut Site<'_>,
     arguments: &Keys,
     new: &Keys,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let version = site.target.model.capability(site.target.now).version;
     let known: Vec<String> = KEYS
         .iter()
@@ -184,7 +184,7 @@ pub(in crate::runbook::catalog) fn type_name(kind: Kind) -> &'static str {
     }
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let DeclareArgs { queue: name, kind } = target.action.read()?;
     let model = target.model;
     let mut site = Site::of(target, &[name.0.raw()])?;
@@ -242,7 +242,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<D
         .undone_with(undo))
 }
 
-fn existing(mut site: Site<'_>, present: &Queue, arguments: &Keys) -> Result<Draft, Refused> {
+fn existing(mut site: Site<'_>, present: &Queue, arguments: &Keys) -> Result<Draft, Refusal> {
     let (name, kind, own) = (
         present.name(),
         type_name(present.settings.kind),

@@ -1,12 +1,12 @@
 //! What a plan says about the forecast of its change, and whether that needs `--accept-loss`. Every runbook that changes
 //! routes, queues, policies or permissions uses it.
 
-use crate::model::fate::route_change::{
+use crate::model::format::rate;
+use crate::model::message_loss::route_change::{
     Alteration, Backlog, Consequences, Diversion, Edit, End, Selector, Sender, traffic_subjects,
 };
-use crate::model::fate::route_trace::{exchange_label, hidden_bindings};
-use crate::model::fate::topology::Topology;
-use crate::model::format::rate;
+use crate::model::message_loss::route_trace::{exchange_label, hidden_bindings};
+use crate::model::message_loss::topology::Topology;
 use crate::model::vhost::Bound;
 use crate::runbook::effect::{Kind, Stake, Weight};
 use crate::runbook::loss::{self, Consent};
@@ -148,7 +148,7 @@ impl Outlook {
         mut effects: Vec<Effect>,
         steps: Vec<Step>,
         consent: Consent,
-    ) -> Result<Draft, Refused> {
+    ) -> Result<Draft, Refusal> {
         if self.objections.is_empty() {
             self.objections
                 .push(yes("no waiting message is dropped, as last counted"));
@@ -175,7 +175,7 @@ pub(in crate::runbook) fn deletion(
     effects: Vec<Effect>,
     steps: Vec<Step>,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let edits: Vec<Edit> = queues.iter().cloned().map(Edit::DeleteQueue).collect();
     // A queue that keeps the others from being listed must still be deletable.
     let outlook = Outlook::new(target, vhost, Alteration::Edits(&edits)).unwrap_or_else(|| Outlook {

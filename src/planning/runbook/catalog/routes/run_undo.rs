@@ -2,7 +2,7 @@
 //! lists of edits, and that therefore need no more rights than their run did.
 
 use super::{Site, WITH_ROUTES, binding, queue_declare, rerouting};
-use crate::model::fate::route_change::{Edit, QueueDeclaration};
+use crate::model::message_loss::route_change::{Edit, QueueDeclaration};
 use crate::model::releases::Feature;
 use crate::model::vhost::{Bound, ExchangeRow, VhostReport};
 use crate::runbook::deploy::UNDO;
@@ -145,7 +145,7 @@ fn headline(vhost: &VhostName, edits: &[Edit]) -> Effect {
     })
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let UndoArguments { mut edits, .. } = target.action.read()?;
     if edits.is_empty() {
         return Checks::new(target.action).refuse(

@@ -6,9 +6,9 @@ use super::{
 use crate::invocation::live::{Feed, StreamStart, Tap};
 use crate::invocation::messages::MessageCall;
 use crate::invocation::scan::ExportFile;
-use crate::model::fate::route_trace::exchange_called;
-use crate::model::fate::settings::Kind;
 use crate::model::format::age;
+use crate::model::message_loss::route_trace::exchange_called;
+use crate::model::message_loss::settings::Kind;
 use crate::model::moment::duration;
 use crate::model::vhost::Bound;
 use crate::runbook::catalog::queue::export_file::{FILE, new_file};
@@ -115,7 +115,7 @@ fn start(text: &str, now: Timestamp) -> Result<StreamStart, String> {
         })
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
     let args: TapArgs = target.action.read()?;
     let planned = target.now.wall;
     let source = args.source();
@@ -184,7 +184,7 @@ fn feed(
     args: &TapArgs,
     source: &Bound,
     kind: Option<Kind>,
-) -> Result<(Feed, Vec<Effect>), Refused> {
+) -> Result<(Feed, Vec<Effect>), Refusal> {
     let from = args
         .from
         .as_deref()
@@ -205,7 +205,7 @@ fn feed(
 }
 
 /// Makes a member with a replica the target, because no other serves a stream. Returns any doubt that remains.
-fn choose_replica(site: &mut Site<'_>, stream: &QueueName) -> Result<Option<Effect>, Refused> {
+fn choose_replica(site: &mut Site<'_>, stream: &QueueName) -> Result<Option<Effect>, Refusal> {
     let target = site.target;
     let Some(facts) = amqp_access::placement(target.model, &site.vhost, stream) else {
         return Ok(None);

@@ -4,10 +4,10 @@
 use super::Site;
 use crate::invocation::live::{Copies, Feed, TAP, TAP_BYTES, TAP_MESSAGES};
 use crate::model::definitions::digest;
-use crate::model::fate::route_change::{topic_matches, topics_overlap};
-use crate::model::fate::route_trace::exchange_label;
-use crate::model::fate::settings::Settings;
 use crate::model::format::bytes;
+use crate::model::message_loss::route_change::{topic_matches, topics_overlap};
+use crate::model::message_loss::route_trace::exchange_label;
+use crate::model::message_loss::settings::Settings;
 use crate::model::policy::Support;
 use crate::model::policy::effect::Policies;
 use crate::model::queue::is_unavailable;
@@ -187,7 +187,7 @@ fn choose(
 }
 
 /// The settings that policies give the tap's queue, unless they would let it affect others.
-fn settings(site: &mut Site<'_>, name: &QueueName) -> Result<Settings, Refused> {
+fn settings(site: &mut Site<'_>, name: &QueueName) -> Result<Settings, Refusal> {
     let Target { model, now, .. } = site.target;
     let all = model
         .policies
@@ -242,7 +242,7 @@ fn check_count(
     source: &Bound,
     bindings: &[BindingRow],
     gaps: &BTreeSet<String>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let name = source.name();
     if bindings.is_empty() {
         let why = gaps.first().cloned().unwrap_or_else(|| match source {
@@ -272,7 +272,7 @@ pub(super) fn feed(
     site: &mut Site<'_>,
     source: &Bound,
     key: Option<&str>,
-) -> Result<(Feed, Vec<Effect>), Refused> {
+) -> Result<(Feed, Vec<Effect>), Refusal> {
     let name = source.name();
     let ((bindings, gaps), origins, unseen) = match source {
         Bound::Queue(_) => (

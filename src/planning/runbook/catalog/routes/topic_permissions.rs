@@ -1,7 +1,7 @@
 //! Newer brokers delete the topic permissions of an exchange with it, which lifts every restriction once the exchange is
 //! back. Used by the plans that remove exchanges, also auto-delete ones.
 
-use crate::model::fate::route_change::Edit;
+use crate::model::message_loss::route_change::Edit;
 use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 use crate::runbook::request::{looked_up, lookup, path};

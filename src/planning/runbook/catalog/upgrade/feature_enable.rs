@@ -5,7 +5,7 @@ use super::obstacles::disabled_flags;
 use crate::invocation::api::ApiCall;
 use crate::model::policy::given_name;
 use crate::model::resource::{Resource, stable_flags};
-use crate::model::series::KHEPRI_FLAG;
+use crate::model::upgrade_paths::KHEPRI_FLAG;
 use crate::runbook::judge::upgrade::{flag_enabled, flags};
 use crate::runbook::prelude::*;
 
@@ -42,7 +42,7 @@ pub(in crate::runbook) static ENABLE: Entry = RunbookSpec {
 
 const DEADLINE: Duration = Duration::from_mins(15);
 
-pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Draft, Refusal> {
     let Target {
         model, now, action, ..
     } = target;

@@ -1,9 +1,9 @@
 //! What must hold before queues are migrated: enough members, idle queues, room, and rights.
 
 use crate::model::definitions::Part;
-use crate::model::fate::migration::{LANES, LARGE};
-use crate::model::fate::topology::Topology;
 use crate::model::format::bytes;
+use crate::model::message_loss::migration::{LANES, LARGE};
+use crate::model::message_loss::topology::Topology;
 use crate::model::policy::pattern::Pattern;
 use crate::model::quorum_advice::Candidate;
 use crate::runbook::judge::cluster::whole;

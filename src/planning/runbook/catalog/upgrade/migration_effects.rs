@@ -2,11 +2,11 @@
 
 use crate::invocation::messages::window;
 use crate::invocation::migration::Migration;
-use crate::model::fate::migration::{Goal, Pause, QueueMigration};
-use crate::model::fate::topology::Topology;
-use crate::model::fate::transfer::SCHEDULING;
-use crate::model::fate::transfer::{FOREIGN_USER_ID, REPUBLISHING};
 use crate::model::format::age;
+use crate::model::message_loss::migration::{Goal, Pause, QueueMigration};
+use crate::model::message_loss::topology::Topology;
+use crate::model::message_loss::transfer::SCHEDULING;
+use crate::model::message_loss::transfer::{FOREIGN_USER_ID, REPUBLISHING};
 use crate::model::quorum_advice::Candidate;
 use crate::model::releases::Feature;
 use crate::runbook::catalog::queue::amqp_access::conversion;

@@ -4,7 +4,7 @@
 use super::super::queue::policy::asks;
 use crate::invocation::api::ApiCall;
 use crate::model::definitions::digest;
-use crate::model::fate::migration::{Goal, HOLDING};
+use crate::model::message_loss::migration::{Goal, HOLDING};
 use crate::model::policy::effect::Policies;
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, Support};
 use crate::model::queue::settings::Keys;

@@ -3,11 +3,11 @@
 
 use super::migration_policies::SHIELD;
 use crate::action::Options;
-use crate::model::fate::migration::{
+use crate::model::message_loss::migration::{
     Goal, HOLDING, Marker, Original, PastMigration, Pause, QueueMigration, holding,
 };
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::{Queue, Topology};
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::{Queue, Topology};
 use crate::model::policy::PolicyRule;
 use crate::model::policy::pattern::Pattern;
 use crate::model::quorum_advice::{Candidate, Readiness};
@@ -158,7 +158,7 @@ impl<'a> Selection<'a> {
         checks: &mut Checks<'_>,
         (vhost, topology): (&VhostName, &'a Topology),
         (named, past): (&[QueueName], Option<&'a PastMigration>),
-    ) -> Result<Self, Refused> {
+    ) -> Result<Self, Refusal> {
         let options = action.options();
         let obsolete = past.map_or_else(Vec::new, |it| obsolete(model, (it, topology), named));
         let removed: Vec<_> = obsolete.iter().map(|it| &it.name).collect();
@@ -241,7 +241,7 @@ impl<'a> Selection<'a> {
         checks: &mut Checks<'_>,
         topology: &Topology,
         left: &[Candidate<'_>],
-    ) -> Result<(), Refused> {
+    ) -> Result<(), Refusal> {
         let own = self
             .chosen
             .iter()

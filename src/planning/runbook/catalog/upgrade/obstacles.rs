@@ -2,11 +2,11 @@
 
 use super::upgrade_advice::series_of;
 use crate::model::broker::Version;
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::topology::Queue;
 use crate::model::policy::PolicyRule;
 use crate::model::policy::keys::KEYS;
 use crate::model::resource::{ResourcePage, stable_flags};
-use crate::model::series::{KHEPRI_FLAG, Series};
+use crate::model::upgrade_paths::{KHEPRI_FLAG, Series};
 use crate::runbook::judge::upgrade;
 use crate::runbook::prelude::*;
 use std::collections::BTreeMap;

@@ -10,9 +10,9 @@ use super::super::routes::{ARGUMENTS, DEADLINE, Site};
 use super::migration_queues::{Selection, markers};
 use super::quorum_migrate::{NEEDS, PAUSE_CLIENTS, check_cluster, pause_of, replace};
 use crate::invocation::api::ApiCall;
-use crate::model::fate::migration::holding;
-use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::migration::holding;
+use crate::model::message_loss::settings::Kind;
+use crate::model::message_loss::topology::Queue;
 use crate::model::pairs;
 use crate::model::policy::given_name;
 use crate::model::queue::is_unavailable;
@@ -63,7 +63,7 @@ fn new_arguments(
     site: &mut Site<'_>,
     args: &RedeclareArgs,
     queue: &Queue,
-) -> Result<Keys, Refused> {
+) -> Result<Keys, Refusal> {
     let (name, kind, set) = (
         queue.name(),
         type_name(queue.settings.kind),
@@ -112,7 +112,7 @@ fn difference(from: &Keys, to: &Keys) -> (Vec<String>, Vec<String>) {
     )
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
     let args: RedeclareArgs = target.action.read()?;
     let name = args.queue.clone();
     // A classic queue is created on the member through which it is declared.
@@ -207,7 +207,7 @@ fn crashed(
     old: &Queue,
     arguments: &Keys,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (target, name, vhost) = (site.target, old.name(), site.vhost.clone());
     let home = home(target.model, &vhost, name)
         .filter(|node| target.model.node(node, target.now).state == NodeState::Running);
@@ -290,7 +290,7 @@ fn moved(
     old: &Queue,
     arguments: &Keys,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (target, name) = (site.target, old.name());
     let Target { model, now, .. } = target;
     check_cluster(target, &mut site.checks)?;

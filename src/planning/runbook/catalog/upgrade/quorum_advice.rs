@@ -47,7 +47,7 @@ const UNSEEN: &str = "not visible to rmqtop: what clients will declare, whether 
 pub(in crate::runbook) fn plan(
     target: Target<'_>,
     only: Option<&VhostName>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Target { model, now, .. } = target;
     let mut checks = Checks::new(target.action);
     checks.make(&CAPABILITY, target);

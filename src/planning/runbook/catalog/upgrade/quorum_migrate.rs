@@ -14,9 +14,9 @@ use super::{migration_effects, migration_policies, quorum_advice};
 use crate::action::Options;
 use crate::invocation::messages::MessageCall;
 use crate::invocation::migration::Migration;
-use crate::model::fate::migration::{Goal, PastMigration, Pause};
-use crate::model::fate::topology::Topology;
 use crate::model::limits::LimitOwner;
+use crate::model::message_loss::migration::{Goal, PastMigration, Pause};
+use crate::model::message_loss::topology::Topology;
 use crate::runbook::deploy::UNDO;
 use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
@@ -144,7 +144,7 @@ fn undone<'a>(
     target: Target<'a>,
     options: &Options,
     vhost: &VhostName,
-) -> Result<Option<&'a PastMigration>, Refused> {
+) -> Result<Option<&'a PastMigration>, Refusal> {
     let Some(run) = &options.undo else {
         return Ok(None);
     };
@@ -186,7 +186,7 @@ pub(in crate::runbook) fn plan(
     (vhost, named): (&VhostName, &[QueueName]),
     pause: Option<&Shown>,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (Target { model, now, .. }, options) = (target, target.action.options());
     let past = undone(target, options, vhost)?;
     let vhost = past.map_or(vhost, |it| &it.vhost);
@@ -210,7 +210,7 @@ pub(in crate::runbook) fn plan(
     )
 }
 
-pub(super) fn check_cluster(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+pub(super) fn check_cluster(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     checks.verdict()?;
     checks.found(&WHOLE, members(target));
     checks.make(&ONE_RELEASE, target);
@@ -225,7 +225,7 @@ pub(super) fn replace(
     (vhost, topology): (&VhostName, &Topology),
     (mut selection, pause): (Selection<'_>, Option<Pause>),
     (known, consent): (Vec<Judgement>, Consent),
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (model, options) = (target.model, target.action.options());
     let lost = if pause.is_some() {
         Some(lost_in_a_pause(topology))
@@ -274,7 +274,7 @@ fn assemble(
     mut checks: Checks<'_>,
     (call, topology): (Migration, &Topology),
     selection: &Selection<'_>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Selection {
         chosen, obsolete, ..
     } = selection;
@@ -313,7 +313,7 @@ fn step(
     checks: &mut Checks<'_>,
     call: Migration,
     policies: &[Step],
-) -> Result<Step, Refused> {
+) -> Result<Step, Refusal> {
     let names: Vec<QueueName> = call.queues.iter().map(|it| it.name.clone()).collect();
     let proof = match call.goal {
         Goal::Quorum => Question::migrated(&call.vhost, &names),

@@ -8,8 +8,8 @@ use crate::model::broker::Version;
 use crate::model::format::bytes;
 use crate::model::name::Stamp;
 use crate::model::resource::Resource;
-use crate::model::series::Series;
-use crate::model::series::way;
+use crate::model::upgrade_paths::Series;
+use crate::model::upgrade_paths::way;
 use crate::runbook::judge::disk;
 use crate::runbook::judge::upgrade::{is_named, releases};
 use crate::runbook::prelude::*;
@@ -96,7 +96,7 @@ const COMMAND_DEADLINE: Duration = Duration::from_secs(3600);
 const BOOT_DEADLINE: Duration = Duration::from_mins(15);
 const VERIFY_DEADLINE: Duration = Duration::from_secs(20);
 
-fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<(), Refused> {
+fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<(), Refusal> {
     let wanted = Version::parse(to.raw());
     let (from, series, hops) = path(checks, target, Some(series_of(&wanted)))?;
     let all = releases(target.model, target.now);
@@ -262,7 +262,7 @@ pub(in crate::runbook) fn plan(
     to: &Shown,
     command: &Shown,
     only: &[NodeName],
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Asked { action, model, now } = asked;
     let (mut checks, to) = (Checks::new(action), &Shown::new(to.raw().trim()));
     check_hop(&mut checks, asked.anywhere()?, to)?;

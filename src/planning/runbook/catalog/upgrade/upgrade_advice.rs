@@ -5,7 +5,7 @@ use super::super::cluster::rolling_restart;
 use super::{obstacles, removals};
 use crate::model::broker::Version;
 use crate::model::resource::Resource;
-use crate::model::series::{ALL_UPGRADES, NEWEST, Series, Upgrade, way};
+use crate::model::upgrade_paths::{ALL_UPGRADES, NEWEST, Series, Upgrade, way};
 use crate::runbook::judge::upgrade::releases;
 use crate::runbook::prelude::*;
 
@@ -56,7 +56,7 @@ pub(super) fn path(
     checks: &mut Checks<'_>,
     Target { model, now, .. }: Target<'_>,
     to: Option<Series>,
-) -> Result<(Version, Series, Vec<&'static Upgrade>), Refused> {
+) -> Result<(Version, Series, Vec<&'static Upgrade>), Refusal> {
     const ELSEWHERE: &str = "set up another cluster, and move the clients there";
     let releases = releases(model, now);
     let (Some((oldest, _)), Some((newest, _))) = (releases.first(), releases.last()) else {
@@ -100,7 +100,7 @@ pub(super) fn series_of(version: &Version) -> Series {
     Series(version.numbers.0, version.numbers.1)
 }
 
-pub(in crate::runbook) fn plan(target: Target<'_>, to: Option<Series>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(target: Target<'_>, to: Option<Series>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     let (version, to, steps) = path(&mut checks, target, to)?;
     for check in [&PARTITION, &ALARMS, &WHOLE, &ONE_RELEASE] {
@@ -190,7 +190,7 @@ fn stages(version: &Version, steps: &[&Upgrade]) -> Vec<String> {
 mod tests {
     use super::stages;
     use crate::model::broker::Version;
-    use crate::model::series::{NEWEST, Series, way};
+    use crate::model::upgrade_paths::{NEWEST, Series, way};
 
     #[test]
     fn each_intermediate_release_is_listed_with_its_requirements() {

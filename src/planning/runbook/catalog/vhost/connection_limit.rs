@@ -130,7 +130,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     owner: &LimitOwner,
     limit: &Shown,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let (LimitOwner::User(name) | LimitOwner::Vhost(VhostName(name))) = owner;
     let mut checks = changing(target, [name.raw()])?;
     let limit = parse(limit.raw()).map_err(|why| checks.refused(why))?;

@@ -11,8 +11,8 @@ mod routes;
 
 use crate::invocation::api::ApiCall;
 use crate::model::definitions::{Admission, Definitions, Object, Part, SavedDefinitions};
-use crate::model::fate::Outcome;
-use crate::model::fate::route_change::traffic_subjects;
+use crate::model::message_loss::Outcome;
+use crate::model::message_loss::route_change::traffic_subjects;
 use crate::model::policy::PolicyRule;
 use crate::model::releases::Feature;
 use crate::runbook::catalog::queue::policy::{VHOST, asks, changing};
@@ -278,7 +278,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     from: &Shown,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Target { model, now, .. } = target;
     let mut checks = changing(target, [])?;
     let saved = model

@@ -40,7 +40,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     output: Option<&Shown>,
     vhost: Option<&VhostName>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     let path = output.map(|_| new_file(target, &mut checks)).transpose()?;
     let what = vhost.map_or_else(

@@ -74,7 +74,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
     name: &Shown,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let links = target
         .model

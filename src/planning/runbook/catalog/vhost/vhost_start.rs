@@ -88,7 +88,7 @@ pub(in crate::runbook) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
     on: Option<&NodeName>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let Target { model, now, .. } = target;
     let mut checks = changing(target, [vhost.0.raw()])?;
     model

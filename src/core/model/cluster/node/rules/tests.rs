@@ -3,7 +3,7 @@
 use super::super::evidence::{Evidence, Response, Silence};
 use super::super::service::Service;
 use super::{NodeState, StateRule, judge};
-use crate::model::host::UnitState::{self, Activating, Active, Failed, Inactive};
+use crate::model::services::UnitState::{self, Activating, Active, Failed, Inactive};
 use rstest::rstest;
 use std::time::Duration;
 

@@ -2,9 +2,9 @@
 //! binding that differs, from every exchange that leads to it.
 
 use crate::model::collections::IntoTree;
-use crate::model::fate::route_trace::exchange_label;
-use crate::model::fate::routes::{Exchange, Key, Routes, overlap};
-use crate::model::fate::topology::{Queue, Topology};
+use crate::model::message_loss::route_trace::exchange_label;
+use crate::model::message_loss::routes::{Exchange, Key, Routes, overlap};
+use crate::model::message_loss::topology::{Queue, Topology};
 use crate::model::text::Shown;
 use crate::model::vhost::{BindingRow, Bound, is_tap};
 use serde_json::{Map, Value};

@@ -4,8 +4,8 @@
 use super::End;
 use super::comparison::Comparison;
 use super::traffic::Traffic;
-use crate::model::fate::Fate;
-use crate::model::fate::topology::{Load, Queue};
+use crate::model::message_loss::Fate;
+use crate::model::message_loss::topology::{Load, Queue};
 use crate::model::name::QueueName;
 use crate::model::text::Shown;
 use crate::model::vhost::{ConsumerRow, VhostReport, is_tap};

@@ -2,9 +2,9 @@
 
 use super::Address;
 use crate::model::collections::IntoTree;
-use crate::model::fate::routes::{Chance, Key, Routes, matches};
-use crate::model::fate::settings::{Kind, Overflow};
-use crate::model::fate::topology::{Queue, Topology};
+use crate::model::message_loss::routes::{Chance, Key, Routes, matches};
+use crate::model::message_loss::settings::{Kind, Overflow};
+use crate::model::message_loss::topology::{Queue, Topology};
 use crate::model::name::QueueName;
 use crate::model::queue::is_unavailable;
 use crate::model::releases::Feature;

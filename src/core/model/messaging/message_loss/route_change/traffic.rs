@@ -6,7 +6,7 @@ use crate::model::api_object::ObjectQuery;
 use crate::model::client_errors::{Object, Reason};
 use crate::model::collections::IntoTree;
 use crate::model::definitions::vhost_in;
-use crate::model::fate::route_trace::exchange_label;
+use crate::model::message_loss::route_trace::exchange_label;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::policy::pattern::Pattern;

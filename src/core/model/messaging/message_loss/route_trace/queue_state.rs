@@ -1,7 +1,7 @@
 //! Says whether a queue at the end of a route can take one more message now.
 
-use crate::model::fate::settings::{Kind, Overflow};
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::settings::{Kind, Overflow};
+use crate::model::message_loss::topology::Queue;
 use crate::model::queue::{is_unavailable, trouble};
 
 impl Queue {

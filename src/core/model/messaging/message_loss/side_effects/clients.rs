@@ -2,7 +2,7 @@
 
 use super::Analysis;
 use crate::model::exposure::Client;
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::topology::Queue;
 
 /// Which consumers of a queue are disconnected. The owner of an exclusive queue counts as its consumer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,11 +5,11 @@
 use super::{Analysis, Precaution, Risk, SideEffects};
 use crate::model::collections::IntoTree;
 use crate::model::exposure::QueueId;
-use crate::model::fate::Fate;
-use crate::model::fate::disruption::Disruption;
-use crate::model::fate::routes::Key;
-use crate::model::fate::topology::{Queue, Topology};
 use crate::model::links::{Link, LinkKind};
+use crate::model::message_loss::Fate;
+use crate::model::message_loss::disruption::Disruption;
+use crate::model::message_loss::routes::Key;
+use crate::model::message_loss::topology::{Queue, Topology};
 use crate::model::name::QueueName;
 use crate::model::text::Shown;
 use std::collections::{BTreeMap, BTreeSet};

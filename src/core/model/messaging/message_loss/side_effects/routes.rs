@@ -2,11 +2,11 @@
 //! by `queues`.
 
 use super::{Analysis, Precaution, Risk, SideEffects, qualified};
-use crate::model::fate::Fate;
-use crate::model::fate::forecast::span;
-use crate::model::fate::route_trace::exchange_label;
-use crate::model::fate::routes::Key;
-use crate::model::fate::topology::Topology;
+use crate::model::message_loss::Fate;
+use crate::model::message_loss::forecast::span;
+use crate::model::message_loss::route_trace::exchange_label;
+use crate::model::message_loss::routes::Key;
+use crate::model::message_loss::topology::Topology;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::vhost::{Bound, VhostReport, is_tap};
 use crate::model::words::some;

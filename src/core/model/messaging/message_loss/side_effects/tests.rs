@@ -4,8 +4,10 @@ use super::{Disturbance, Held, Risk, SideEffects};
 use crate::model::Model;
 use crate::model::broker::{QueueFacts, QueueFigures, QueueType};
 use crate::model::exposure::{Client, ExposedQueue, Exposure, Subscription};
-use crate::model::fate::disruption::Disruption::{self, Drain, Erase, Start, Stop, StopLink};
 use crate::model::links::{Link, LinkReport};
+use crate::model::message_loss::disruption::Disruption::{
+    self, Drain, Erase, Start, Stop, StopLink,
+};
 use crate::model::moment::Moment;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::queue::report::QueueReport;

@@ -3,7 +3,7 @@
 
 use super::clients::Cut;
 use super::{Analysis, Held, SideEffects, qualified};
-use crate::model::fate::topology::Queue;
+use crate::model::message_loss::topology::Queue;
 
 /// Up to this many messages can be in the hands of consumers without being a backlog.
 const IN_PASSING: u64 = 20;

@@ -4,8 +4,8 @@
 use super::history::{History, Step, Wait};
 use crate::model::Model;
 use crate::model::broker::QueueType;
-use crate::model::fate::settings::{Overflow, Settings};
 use crate::model::flow::QueueFlow;
+use crate::model::message_loss::settings::{Overflow, Settings};
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use std::time::Duration;

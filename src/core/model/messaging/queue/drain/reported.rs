@@ -1,5 +1,5 @@
 //! The queues that were lately reported as not draining. A report ends when the queue recovers, not when an
-//! alarm hides its symptom or its samples begin again. Also fills the released records of such queues.
+//! alarm hides its symptom or its samples begin again.
 
 use super::{Obstacle, Symptom, Undrained};
 use crate::model::Model;
@@ -7,9 +7,6 @@ use crate::model::broker::{Backlog, QueuePage, QueueRow, QueueType, fingerprint}
 use crate::model::flow::QueueFlow;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
-use crate::model::queue::deserted::Deserted;
-use crate::model::queue::looping::Looping;
-use crate::model::queue::stalled::Stalled;
 use crate::model::source::Readings;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
@@ -116,11 +113,16 @@ impl Model {
         self.undrained
             .queues
             .retain(|key, (_, at)| now.since(*at) <= KEPT && !recovered.contains(key));
-        self.deserted.clear();
-        self.looping.clear();
-        self.stalled.clear();
+        self.backlogs.clear();
         for found in due {
-            self.record(&found, now);
+            let backlog = match found.symptom {
+                Some(Symptom::Deserted) => Some(Backlog::Deserted),
+                Some(Symptom::Stalled) => Some(Backlog::Stalled),
+                Some(Symptom::Looping | Symptom::Growing) | None => None,
+            };
+            if let Some(backlog) = backlog {
+                self.backlogs.insert(found.queue.key(), backlog);
+            }
             if !found.is_carried {
                 self.undrained
                     .queues
@@ -131,49 +133,18 @@ impl Model {
 }
 
 impl Readings {
-    fn record(&mut self, found: &Undrained<'_>, now: Moment) {
-        let (key, figures) = (found.queue.key(), found.queue.figures);
-        let (since, messages) = (now.earlier(found.waited), figures.messages.unwrap_or(0));
-        match found.symptom {
-            Some(Symptom::Deserted) => {
-                let before = found.queue.minutes.ready.0.iter().copied().min();
-                let messages = before.unwrap_or(messages);
-                self.deserted.insert(key, Deserted { since, messages });
-            }
-            Some(Symptom::Looping) => {
-                let rate = found.queue.minutes.delivered.increase(1) as f64 / 60.0;
-                let looping = Looping {
-                    since,
-                    messages,
-                    rate,
-                };
-                self.looping.insert(key, looping);
-            }
-            Some(Symptom::Stalled) => {
-                let stalled = Stalled {
-                    since,
-                    until: now,
-                    ready: figures.ready.unwrap_or(0),
-                    unacknowledged: figures.unacknowledged.unwrap_or(0),
-                    sealed: (),
-                };
-                self.stalled.insert(key, stalled);
-            }
-            Some(Symptom::Growing) | None => {}
-        }
-    }
-
     /// Marks the reported queues in a new list, unless their rows contradict that.
     pub(in crate::model) fn mark_backlogs(&self, page: &mut QueuePage) {
-        if self.deserted.is_empty() && self.stalled.is_empty() {
+        if self.backlogs.is_empty() {
             return;
         }
         for row in &mut page.rows {
             let key = (row.vhost.clone(), row.name.clone());
+            let backlog = self.backlogs.get(&key);
             let consumers = row.figures().consumers;
-            if self.deserted.contains_key(&key) && consumers.is_none_or(|count| count == 0) {
+            if backlog == Some(&Backlog::Deserted) && consumers.is_none_or(|count| count == 0) {
                 row.facts_mut().backlog = Some(Backlog::Deserted);
-            } else if self.stalled.contains_key(&key) && consumers != Some(0) {
+            } else if backlog == Some(&Backlog::Stalled) && consumers != Some(0) {
                 row.facts_mut().backlog = Some(Backlog::Stalled);
             }
         }

@@ -23,7 +23,7 @@ pub(super) struct Broker<'a> {
 
 /// Every declared broker, with its reported state or, if it is not installed yet, its expected
 /// state.
-pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Broker<'a>>, Refused> {
+pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Broker<'a>>, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let mut brokers = Vec::new();
     for (host, node) in model.inventory.nodes() {

@@ -7,7 +7,7 @@ use crate::invocation::firewall::RuleSet;
 use crate::model::firewall::{Firewall, FirewallReport, Opening, Traffic, Zone};
 use crate::model::inventory::Keepalived;
 use crate::model::name::{DataPath, Stamp};
-use crate::model::path::Placed;
+use crate::model::server_mapping::Placed;
 use crate::runbook::catalog::front::lb_deploy;
 use crate::runbook::deploy;
 use crate::runbook::judge::network::{describe, report};

@@ -14,7 +14,7 @@ pub(super) fn add(
     checks: &mut Checks<'_>,
     steps: &mut Vec<Step>,
     effects: &mut Vec<Effect>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let inventory = &asked.model.inventory;
     let balancers: Vec<&HostEntry> = inventory.balancers().map(|(host, _)| host).collect();
     let proxies = lb_deploy::files(asked, &balancers, None, Theirs::Stays, all)?;

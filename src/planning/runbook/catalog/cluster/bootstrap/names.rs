@@ -9,7 +9,7 @@ use crate::runbook::prelude::*;
 use std::net::IpAddr;
 
 /// If a host cannot resolve the others, adds them to its /etc/hosts.
-pub(super) fn steps(asked: Asked<'_>, brokers: &[Broker<'_>]) -> Result<Vec<Step>, Refused> {
+pub(super) fn steps(asked: Asked<'_>, brokers: &[Broker<'_>]) -> Result<Vec<Step>, Refusal> {
     let stamp = Stamp::new(asked.now.wall);
     let (mut steps, mut table) = (Vec::new(), Vec::new());
     for broker in brokers {

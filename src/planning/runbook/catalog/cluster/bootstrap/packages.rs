@@ -26,7 +26,7 @@ pub(super) struct Lack<'a> {
 /// # Errors
 ///
 /// A refusal if something is missing and may not, or cannot, be installed.
-pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<'_>>, Refused> {
+pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<'_>>, Refusal> {
     let refuse = |answer| Checks::refusal(asked.action, &INSTALLED, answer);
     let mut missing = Vec::new();
     for host in &asked.model.inventory.hosts {

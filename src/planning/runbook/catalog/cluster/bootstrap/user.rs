@@ -7,7 +7,7 @@ use crate::runbook::prelude::*;
 
 /// Creates the configured user on a node whose only user is `guest`. The users of a cluster in use
 /// are left alone.
-pub(super) fn step(asked: Asked<'_>, first: &Broker<'_>) -> Result<Option<Step>, Refused> {
+pub(super) fn step(asked: Asked<'_>, first: &Broker<'_>) -> Result<Option<Step>, Refusal> {
     let (node, name) = (first.node.clone(), asked.model.inventory.api.user.clone());
     if asked.model.broker(&first.host.name, asked.now).is_some() {
         return Ok(None);

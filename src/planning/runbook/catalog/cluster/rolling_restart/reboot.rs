@@ -36,7 +36,7 @@ pub(in crate::runbook) struct Machine<'a> {
 pub(super) fn machines<'a>(
     checks: &mut Checks<'_>,
     targets: &[Target<'a>],
-) -> Result<Vec<Machine<'a>>, Refused> {
+) -> Result<Vec<Machine<'a>>, Refusal> {
     for target in targets {
         possible(checks, *target)?;
     }
@@ -78,7 +78,7 @@ pub(super) fn machines<'a>(
 }
 
 /// Whether its host can reboot without harm to another node, or to this process.
-fn possible(checks: &mut Checks<'_>, target: Target<'_>) -> Result<(), Refused> {
+fn possible(checks: &mut Checks<'_>, target: Target<'_>) -> Result<(), Refusal> {
     let (node, on) = (target.node, &target.host.name);
     let is_twin = |entry: &HostEntry| entry.machine == target.host.machine;
     let mut nodes = target.model.inventory.nodes();

@@ -23,7 +23,7 @@ pub(in crate::runbook) fn forget_offline(
     asked: Asked<'_>,
     lost: &NodeName,
     on: &NodeName,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(asked.action);
     let mut standing = standing::of(asked, &mut checks)?;
     let (was_up, mut steps) = (standing.present.clone(), standing.halt(|_| true));
@@ -79,7 +79,7 @@ fn without(standing: &Roster<'_>, survivor: Target<'_>, lost: &[NodeName]) -> Ve
 }
 
 /// Refuses if the tool would do nothing: `not_supported`, and nothing is removed (3.13 on).
-fn mnesia_only(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+fn mnesia_only(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     if standing.store != Some(MetadataStore::Khepri) {
         return Ok(());
     }
@@ -102,7 +102,7 @@ fn all_down(
     members: &[Target<'_>],
     lost: &NodeName,
     checks: &mut Checks<'_>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let up = || members.iter().filter(|it| it.state != NodeState::Down);
     let words = up().map(|it| format!("{} is {}", it.node, it.state.words()));
     let words = words.collect::<Vec<_>>().join(", ");
@@ -130,7 +130,7 @@ fn is_the_newest(
     lost: &NodeName,
     on: Target<'_>,
     checks: &mut Checks<'_>,
-) -> Result<(), Refused> {
+) -> Result<(), Refusal> {
     let node = on.node;
     if standing.is_ram(node) == Some(true) {
         return checks.refuse(
@@ -174,7 +174,7 @@ fn is_the_newest(
 
 /// A survivor that is already set to start alone has either forgotten a member or received
 /// `force_boot`. Nothing would show whether a repeated command took effect.
-fn forced(standing: &Roster<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refused> {
+fn forced(standing: &Roster<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     let files = standing.files(on);
     if files.is_none_or(|files| files.patience != Patience::Forced) {
         return Ok(());
@@ -260,7 +260,7 @@ pub(in crate::runbook) fn recover_lost(
     asked: Asked<'_>,
     fence: Fence,
     consent: Consent,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(asked.action);
     let standing = standing::of(asked, &mut checks)?;
     let Some(first) = standing.present.first().copied() else {
@@ -287,7 +287,7 @@ fn by_newest(
     mut standing: Roster<'_>,
     rescue: &Rescue,
     mut checks: Checks<'_>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let all = Vec::from_iter(standing.lost_names());
     let gives_up_all = rescue.is_fenced() || !standing.has_majority();
     let (lost, newest) = match standing.order(&mut checks) {
@@ -358,7 +358,7 @@ fn online(
     by: Target<'_>,
     rescue: &Rescue,
     mut checks: Checks<'_>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let lost = Vec::from_iter(standing.lost_names());
     let running = and(standing.running().map(|target| target.node));
     match lost.first() {

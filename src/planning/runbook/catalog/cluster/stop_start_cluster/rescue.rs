@@ -114,7 +114,7 @@ impl Rescue {
         lost: &[NodeName],
         (mut blast, mut steps): (Vec<Effect>, Vec<Step>),
         mut checks: Checks<'_>,
-    ) -> Result<Draft, Refused> {
+    ) -> Result<Draft, Refusal> {
         steps.push(surviving_queues_well(by.host(), lost));
         steps.extend(balancers_use(by.host(), &standing.present));
         let fate = self.fate(standing.model, &mut checks);

@@ -18,7 +18,7 @@ pub(super) fn plan(
     by: Target<'_>,
     rescue: &Rescue,
     mut checks: Checks<'_>,
-) -> Result<Draft, Refused> {
+) -> Result<Draft, Refusal> {
     let lost = Vec::from_iter(standing.lost_names());
     let (count, size, names) = (standing.present.len(), standing.size(), and(&lost));
     let evidence = vec![

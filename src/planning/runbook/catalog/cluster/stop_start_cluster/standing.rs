@@ -41,7 +41,7 @@ pub(super) struct Roster<'a> {
 /// # Errors
 ///
 /// A refusal if the state of one is unknown, or nothing is declared.
-pub(super) fn of<'a>(asked: Asked<'a>, checks: &mut Checks<'_>) -> Result<Roster<'a>, Refused> {
+pub(super) fn of<'a>(asked: Asked<'a>, checks: &mut Checks<'_>) -> Result<Roster<'a>, Refusal> {
     let members = super::members(asked)?;
     if let Some(first) = members.first() {
         checks.make(&FRESH_EVERYWHERE, *first);

@@ -9,7 +9,7 @@ use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 
 /// Plans the start of every member that can be started.
-pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(asked.action);
     let standing = standing::of(asked, &mut checks)?;
     let Some(first) = standing.present.first().copied() else {
@@ -52,7 +52,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refused> {
 fn in_order<'a>(
     standing: &Roster<'a>,
     checks: &mut Checks<'_>,
-) -> Result<Vec<Target<'a>>, Refused> {
+) -> Result<Vec<Target<'a>>, Refusal> {
     let present = standing.present.clone();
     if standing.runs() {
         let running = and(standing.running().map(|target| target.node));
@@ -87,7 +87,7 @@ fn in_order<'a>(
 fn by_discs<'a>(
     standing: &Roster<'a>,
     checks: &mut Checks<'_>,
-) -> Result<Vec<Target<'a>>, Refused> {
+) -> Result<Vec<Target<'a>>, Refusal> {
     let waves = match standing.order(checks) {
         // The recorded check refuses.
         StartOrder::Unknown(_) => return Ok(Vec::new()),

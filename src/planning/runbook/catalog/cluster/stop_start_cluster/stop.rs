@@ -9,7 +9,7 @@ use crate::runbook::prelude::*;
 const DEADLINE: Duration = Duration::from_secs(180);
 
 /// Plans the stop of every member.
-pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refused> {
+pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(asked.action);
     let (order, away) = in_order(asked)?;
     let Some(first) = order.first().copied() else {
@@ -48,7 +48,7 @@ fn running<'g, 'a>(order: &'g [Target<'a>]) -> impl Iterator<Item = Target<'a>> 
 /// The members in the order in which they stop, and those whose hosts are unreachable. First the
 /// ones that are already stopped, then RAM members, then those that lead few queues; last the one
 /// on the VIP's host.
-fn in_order(asked: Asked<'_>) -> Result<(Vec<Target<'_>>, Vec<Target<'_>>), Refused> {
+fn in_order(asked: Asked<'_>) -> Result<(Vec<Target<'_>>, Vec<Target<'_>>), Refusal> {
     let (away, mut order): (Vec<_>, Vec<_>) = members(asked)?
         .into_iter()
         .partition(|target| target.state == NodeState::Unreachable);

@@ -2,7 +2,7 @@
 
 use crate::invocation::haproxy::ServerState;
 use crate::invocation::quoted;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::runbook::prelude::*;
 
 /// Every server of the brokers' AMQP proxies on any load balancer, by its last statistics.
@@ -80,7 +80,7 @@ pub(super) fn still_used(
 
 /// The servers with this name; on a load balancer that has no such name, the servers of the same
 /// member.
-pub(super) fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Refused> {
+pub(super) fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Refusal> {
     let model = asked.model;
     let mut found = named(model, wanted);
     let behind = |known: &KnownServer<'m>| member(model, known);

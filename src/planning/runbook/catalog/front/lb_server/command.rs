@@ -2,11 +2,11 @@
 //! and the step that undoes it.
 
 use crate::invocation::haproxy::{AdminChannel, ServerState, SetServer};
-use crate::model::balancer::{ServerRow, ServerStatus};
-use crate::model::front::BalancerState;
+use crate::model::haproxy_state::BalancerState;
+use crate::model::haproxy_stats::{ServerRow, ServerStatus};
 use crate::model::inventory::BalancerEntry;
 use crate::model::name::HaproxyName;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::runbook::judge::balancers;
 use crate::runbook::prelude::*;
 use crate::runbook::question::BalancerServer;

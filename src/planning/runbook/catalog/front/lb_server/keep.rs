@@ -5,7 +5,7 @@ use super::choice;
 use crate::action::ServerManner;
 use crate::blueprint::haproxy::server::Setting;
 use crate::invocation::haproxy::ServerState;
-use crate::model::path::KnownServer;
+use crate::model::server_mapping::KnownServer;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation::file::{self, Names, Rewrite};
 

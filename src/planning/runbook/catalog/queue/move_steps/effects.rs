@@ -3,9 +3,9 @@
 use super::{Batch, Part};
 use crate::invocation::messages::{HELD, window};
 use crate::invocation::scan::{ExportFile, Outlet};
-use crate::model::fate::topology::{Contents, Queue};
-use crate::model::fate::transfer::{FOREIGN_USER_ID, PAST_LIMIT, REPUBLISHING};
 use crate::model::format::bytes;
+use crate::model::message_loss::topology::{Contents, Queue};
+use crate::model::message_loss::transfer::{FOREIGN_USER_ID, PAST_LIMIT, REPUBLISHING};
 use crate::runbook::catalog::queue::amqp_access::conversion;
 use crate::runbook::catalog::queue::{export_file, scan_limits};
 use crate::runbook::effect::Kind;

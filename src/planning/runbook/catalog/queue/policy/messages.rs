@@ -1,9 +1,9 @@
 //! Owns what a change of policies does to messages, in a plan: the check that refuses side effects,
 //! the sentences that count what goes, and the question that repeats the check before the change.
 
-use crate::model::fate::policy::PolicyOutcome;
-use crate::model::fate::route_change::{Alteration, traffic_subjects};
 use crate::model::impact::fullest_first;
+use crate::model::message_loss::policy::PolicyOutcome;
+use crate::model::message_loss::route_change::{Alteration, traffic_subjects};
 use crate::model::policy::{PolicyName, PolicyRule};
 use crate::runbook::catalog::routes::rerouting::Outlook;
 use crate::runbook::disruption::upstream_of;

@@ -4,7 +4,7 @@
 use super::changes::{NAMED, is_reserved};
 use super::{losses, message_facts};
 use crate::model::definitions::{Definitions, Object, Part};
-use crate::model::fate::route_change::{Alteration, Edit};
+use crate::model::message_loss::route_change::{Alteration, Edit};
 use crate::runbook::boot::{Imports, Layer};
 use crate::runbook::catalog::access::clients_of;
 use crate::runbook::catalog::routes::rerouting::Outlook;

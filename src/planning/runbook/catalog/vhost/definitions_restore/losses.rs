@@ -1,8 +1,8 @@
 //! What the policies and shovels of a restore do to the messages that the cluster holds now.
 
 use crate::model::definitions::{Definitions, Object, Part};
-use crate::model::fate::policy::PolicyChange;
-use crate::model::fate::{Fate, Outcome, Share};
+use crate::model::message_loss::policy::PolicyChange;
+use crate::model::message_loss::{Fate, Outcome, Share};
 use crate::model::policy::effect::Policies;
 use crate::model::policy::{PolicyRule, Support};
 use crate::runbook::prelude::*;

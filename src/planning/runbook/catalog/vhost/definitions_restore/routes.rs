@@ -2,7 +2,7 @@
 //! so an exchange that clients may be waiting for is created by steps of its own.
 
 use crate::model::definitions::{Definitions, Object, Part};
-use crate::model::fate::route_change::{Alteration, Edit};
+use crate::model::message_loss::route_change::{Alteration, Edit};
 use crate::runbook::catalog::routes::creation::Creation;
 use crate::runbook::catalog::routes::rerouting::Outlook;
 use crate::runbook::prelude::*;

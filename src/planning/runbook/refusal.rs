@@ -1,11 +1,12 @@
-//! Why an action is refused, and what to do next. Planners and the engine pass this on; `released` words it as the
-//! public `Refusal`.
+//! Why an action is refused, and what to do next.
 
 use super::advice::Advice;
 use super::plan::Preflight;
+use serde::Serialize;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refused {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
+#[error("{reason}")]
+pub struct Refusal {
     /// The requested action.
     pub action: String,
     /// The first reason, in one sentence.
@@ -15,5 +16,13 @@ pub struct Refused {
     /// What to do instead, or first.
     pub instead: Option<Advice>,
     /// Whether the answer may change later without anybody acting.
+    #[serde(skip)]
     pub may_pass: bool,
+}
+
+impl Refusal {
+    /// The sentence of `instead`.
+    pub fn advice(&self) -> Option<&str> {
+        self.instead.as_ref().map(Advice::words)
+    }
 }
