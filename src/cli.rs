@@ -40,6 +40,7 @@ pub mod save;
 pub mod select;
 mod spellings;
 pub mod status;
+mod time_range;
 mod turns;
 mod undo;
 pub mod watch;
@@ -56,6 +57,7 @@ use std::time::Duration;
 /// Says what is wrong with a RabbitMQ cluster and its applications, and fixes it safely.
 #[derive(Debug, Parser)]
 #[command(name = "rmqtop", version = env!("RMQTOP_VERSION"), max_term_width = 100)]
+#[expect(clippy::doc_markdown, reason = "the comments are the help text")]
 pub struct Cli {
     /// The command to run; without one, the console
     #[command(subcommand)]
@@ -63,6 +65,24 @@ pub struct Cli {
     /// Options of every command.
     #[command(flatten)]
     pub common: Common,
+    /// A broker's URL, instead of a configuration; without either, RMQTOP_URL. The password may also come from
+    /// RMQTOP_PASSWORD or a prompt
+    #[arg(
+        long,
+        global = true,
+        value_name = "URL",
+        help_heading = "Global options"
+    )]
+    url: Option<String>,
+    /// Where to connect for messages, if that is not where the management API says: amqp://HOST:PORT, or amqps:// for
+    /// TLS. The login is the same unless this URL has one
+    #[arg(
+        long,
+        global = true,
+        value_name = "URL",
+        help_heading = "Global options"
+    )]
+    amqp_url: Option<String>,
 }
 
 /// Options of every command.
@@ -190,7 +210,7 @@ fn turn(text: &str) -> Result<Duration, String> {
     Ok(turn)
 }
 
-/// The whole command line: `Cli`, and the options that it has no field for.
+/// The whole command line, with a URL on its own and the procedures.
 pub fn command() -> clap::Command {
     options::command()
 }
@@ -238,6 +258,9 @@ fn run(command: Option<Command>, mut options: Options) -> u8 {
         Ok(code) => code,
         Err(error) if is_closed_pipe(&error) => 0,
         Err(error) => {
+            if let Some(error) = error.downcast_ref() {
+                return usage(error);
+            }
             output::say(format_args!("rmqtop: {}", output::chain(&error)));
             on_error
         }
@@ -268,7 +291,7 @@ async fn dispatch(command: Option<Command>, mut options: Options) -> anyhow::Res
         Some(Command::Fleet(args)) => {
             fleet::run(options.clusters_to_ask()?, &args, &options, &out).await
         }
-        Some(Command::Report(args)) => Box::pin(handover::run(&cluster()?, &args, &out)).await,
+        Some(Command::Report(args)) => Box::pin(handover::run(&options, &args, &out)).await,
         Some(Command::Route(args)) => Box::pin(route::run(&options, &args, &out)).await,
         Some(Command::History(args)) => Box::pin(history::run(&options, &args, &out)).await,
         Some(Command::WhatIf(args)) => what_if::run(&cluster()?, &args, &out).await,
@@ -279,10 +302,7 @@ async fn dispatch(command: Option<Command>, mut options: Options) -> anyhow::Res
         Some(Command::Rights(args)) => rights::run(&cluster()?, &args, &out).await,
         Some(Command::Lint(args)) => lint::run(&args, &options, &out).await,
         Some(Command::Explain(args)) => explain::run(&args, &out),
-        Some(Command::List(list)) if !options.broker_logs.is_empty() => {
-            list::given_logs::run(&options.broker_logs, &list, &out)
-        }
-        Some(Command::List(list)) => list::run(&cluster()?, &list, &out).await,
+        Some(Command::List(list)) => Box::pin(list::run(&options, &list, &out)).await,
         Some(Command::Watch(args)) => watch::run(&cluster()?, &args, &out).await,
         Some(Command::Plan(mut args)) => {
             let cluster = options.cluster_for(&mut args.runbook).await?;

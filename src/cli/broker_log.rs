@@ -15,6 +15,9 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
+pub(super) const HELP: &str = "Read the brokers' log from this file, or with - from standard input, instead of over SSH: for \
+    example what `docker logs` or `kubectl logs` prints. Repeat it for each member";
+
 /// How many bytes at the end of each log `check` reads; as many as on a host.
 const TAIL: u32 = 16 << 20;
 const LONGEST_LINE: u64 = 1 << 20;

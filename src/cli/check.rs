@@ -26,10 +26,16 @@ use clap::{Args, ValueEnum};
 use futures_util::future::join_all;
 use serde::Serialize;
 use serde_json::{Value, json};
+use std::io::IsTerminal;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// Options of `check`.
 #[derive(Debug, Args)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a flag of the command line"
+)]
 pub struct CheckArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
@@ -42,8 +48,13 @@ pub struct CheckArgs {
     pub all: bool,
     /// Also warn of what happened since then (2h, 22:00): findings that ended, as far as earlier checks
     /// on this machine saw them, and nodes that started
-    #[arg(long, value_name = "TIME", value_parser = super::options::time_since)]
+    #[arg(long, value_name = "TIME", value_parser = super::time_range::time_since)]
     pub since: Option<Duration>,
+    #[arg(long, value_name = "FILE", conflicts_with = "all", help = super::broker_log::HELP)]
+    broker_log: Vec<PathBuf>,
+    /// Show every finding with its evidence, as in a pipe
+    #[arg(long)]
+    verbose: bool,
 }
 
 /// The output formats.
@@ -56,6 +67,17 @@ pub enum Format {
     Json,
     /// Metrics for the textfile collector of Prometheus's node exporter
     Prometheus,
+}
+
+/// The width of the terminal, if a person reads the output.
+fn summary_width() -> Option<usize> {
+    if !std::io::stdout().is_terminal() {
+        return None;
+    }
+    match crossterm::terminal::size() {
+        Ok((columns, _)) if columns > 20 => Some(columns.into()),
+        Ok(_) | Err(_) => Some(80),
+    }
 }
 
 /// The result of checking one cluster.
@@ -118,7 +140,7 @@ pub(super) async fn run(
     } else {
         options.cluster_to_ask().map(|cluster| vec![cluster])
     };
-    let logs = super::broker_log::read(&options.broker_logs);
+    let logs = super::broker_log::read(&args.broker_log);
     super::runs::name_oversized_journals();
     if args.format == Format::Prometheus && (clusters.is_err() || logs.is_err()) {
         out.line(&prometheus::unknown(
@@ -169,7 +191,7 @@ async fn check_clusters(
         }
         (Format::Prometheus, all) => out.line(&prometheus::metrics(all))?,
         (Format::Text, all) => {
-            if let Some(width) = out.summary_width() {
+            if let Some(width) = summary_width().filter(|_| !args.verbose) {
                 let lines = all
                     .iter()
                     .flat_map(|checked| short::lines(checked, width, out));

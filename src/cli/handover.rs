@@ -3,14 +3,15 @@
 
 mod post_mortem;
 
+use super::options::Options;
 use super::output::{Out, announce, failed, say};
 use super::save::create_private;
+use super::time_range::{TimeRange, since_help};
 use super::{kept, status};
 use crate::app::App;
 use crate::app::changes::Event;
 use crate::app::msg::Msg;
 use crate::app::{Setup, run_progress::Run};
-use crate::config::Cluster;
 use crate::executor::journal;
 use crate::executor::state::StateDir;
 use crate::findings;
@@ -39,20 +40,25 @@ const CHANGES: usize = 200;
 
 /// Options of `report`.
 #[derive(Debug, Args)]
+#[command(mut_arg("since", |arg| arg.help(since_help("Draft a post-mortem of the incidents from this time on"))))]
 pub struct ReportArgs {
     /// Write it to this new file instead of standard output
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
+    #[command(flatten)]
+    time: TimeRange,
 }
 
-pub(super) async fn run(cluster: &Cluster, args: &ReportArgs, out: &Out) -> anyhow::Result<u8> {
+pub(super) async fn run(options: &Options, args: &ReportArgs, out: &Out) -> anyhow::Result<u8> {
+    let window = args.time.window()?;
+    let cluster = &options.cluster_to_ask()?;
     announce(cluster);
     let setup = Setup {
         zone: TimeZone::system(),
         ..Setup::new(&cluster.name, Mode::Monitor(ReadOnly::Session))
     };
     let mut app = App::new(setup, cluster.inventory.clone(), panes());
-    let chronicle = match out.window() {
+    let chronicle = match window {
         Some(window) => Some(Arc::new(
             Box::pin(super::history::gather(
                 out.engine(cluster),

@@ -4,6 +4,7 @@ use super::options::Options;
 use super::output::Out;
 use super::progress::with_status;
 use super::report::whole_seconds;
+use super::time_range::{TimeRange, since_help};
 use super::{broker_log, outcome};
 use crate::engine::Engine;
 use crate::findings::Severity;
@@ -20,6 +21,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use std::io::IsTerminal;
+use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 /// The columns of the time and the length.
@@ -33,6 +35,7 @@ const MOST_QUEUES: u64 = 25_000;
 /// Options of `history`.
 #[derive(Debug, Args)]
 #[command(after_help = "Exits with 0, or with 3 if no source could be read.")]
+#[command(mut_arg("since", |arg| arg.help(since_help("Tell what happened from this time on [default: 24h]"))))]
 pub struct HistoryArgs {
     /// Also print the log entries behind each incident
     #[arg(long)]
@@ -40,6 +43,10 @@ pub struct HistoryArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
+    #[command(flatten)]
+    time: TimeRange,
+    #[arg(long, value_name = "FILE", num_args = 1.., help = broker_log::HELP)]
+    broker_log: Vec<PathBuf>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -50,7 +57,7 @@ enum Format {
 }
 
 pub(super) async fn run(options: &Options, args: &HistoryArgs, out: &Out) -> anyhow::Result<u8> {
-    let (name, chronicle) = Box::pin(read(options, out)).await?;
+    let (name, chronicle) = Box::pin(read(options, args, out)).await?;
     if args.format == Format::Json {
         out.line(&document(&name, &chronicle).to_string())?;
     } else {
@@ -75,11 +82,14 @@ pub(super) async fn run(options: &Options, args: &HistoryArgs, out: &Out) -> any
 }
 
 /// Given logs need no cluster: without a URL or a configuration nothing is asked, and one that does not answer is only noted.
-async fn read(options: &Options, out: &Out) -> anyhow::Result<(String, Chronicle)> {
-    let wider = options
-        .window
-        .map(|window| window.widened(jiff::SignedDuration::from_hours(1)));
-    let hosts = broker_log::read_past(&options.broker_logs, wider)?;
+async fn read(
+    options: &Options,
+    args: &HistoryArgs,
+    out: &Out,
+) -> anyhow::Result<(String, Chronicle)> {
+    let asked = args.time.window()?;
+    let wider = asked.map(|window| window.widened(jiff::SignedDuration::from_hours(1)));
+    let hosts = broker_log::read_past(&args.broker_log, wider)?;
     let whole = given::span(&hosts);
     let mut window = Window::day_before(crate::clock::now().wall);
     let mut missing = Vec::new();
@@ -89,12 +99,7 @@ async fn read(options: &Options, out: &Out) -> anyhow::Result<(String, Chronicle
             Ok(cluster) => {
                 // A log that was given is told whole.
                 window.since = whole.map_or(window.since, |whole| whole.since.min(window.since));
-                let chronicle = gather(
-                    out.engine(&cluster),
-                    options.window.unwrap_or(window),
-                    hosts,
-                )
-                .await;
+                let chronicle = gather(out.engine(&cluster), asked.unwrap_or(window), hosts).await;
                 return Ok((cluster.name, chronicle));
             }
             Err(error) if whole.is_none() => return Err(error),
@@ -110,14 +115,10 @@ async fn read(options: &Options, out: &Out) -> anyhow::Result<(String, Chronicle
         missing,
         ..Evidence::default()
     };
-    let window = options.window.or(whole).unwrap_or(window);
+    let window = asked.or(whole).unwrap_or(window);
     let mut chronicle = Chronicle::reconstruct(&Inventory::default(), window, &evidence);
     // A silence begins before the entry that reports it.
-    if let Some(first) = chronicle
-        .incidents
-        .first()
-        .filter(|_| options.window.is_none())
-    {
+    if let Some(first) = chronicle.incidents.first().filter(|_| asked.is_none()) {
         chronicle.window.since = window.since.min(first.start);
     }
     Ok((name, chronicle))

@@ -1,7 +1,7 @@
 //! Owns `rmqtop queues`, `nodes`, `connections` and similar commands: a pane's rows for scripts,
 //! with the same columns, filter and sorting. Rows are streamed, as there may be 100,000 of them.
 
-pub(super) mod given_logs;
+mod given_logs;
 mod log_search;
 mod names;
 mod table;
@@ -10,8 +10,10 @@ mod undecoded;
 pub(super) use names::list_names;
 pub(super) use table::Table;
 
+use super::options::Options;
 use super::output::{Out, say};
 use super::status::look;
+use super::time_range::{TimeRange, since_help};
 use crate::app::list::{Choice, Faults, Loaded};
 use crate::app::msg::Msg;
 use crate::app::views::sorting;
@@ -21,6 +23,7 @@ use crate::engine::{Engine, empty_model};
 use crate::guard::{Mode, ReadOnly};
 use crate::model::Model;
 use crate::model::broker::QueuePage;
+use crate::model::incidents::window::Window;
 use crate::model::moment::Moment;
 use crate::model::observation::{Observation, SourceKind};
 use crate::model::subject::Subject;
@@ -31,6 +34,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter};
+use std::path::PathBuf;
 use table::Printer;
 use undecoded::{ensure_decoded, undecoded_rows};
 
@@ -66,6 +70,28 @@ pub struct ListArgs {
     pub format: Format,
 }
 
+/// Options of the lists that may have a column of virtual hosts.
+#[derive(Debug, Args)]
+pub struct VhostListArgs {
+    #[command(flatten)]
+    list: ListArgs,
+    /// Only the rows of this virtual host
+    #[arg(long, value_name = "VHOST")]
+    vhost: Option<String>,
+}
+
+/// Options of `logs`.
+#[derive(Debug, Args)]
+#[command(mut_arg("since", |arg| arg.help(since_help("Search the logs from this time on [default: the last entries; with a filter, 24h]"))))]
+pub struct LogsArgs {
+    #[command(flatten)]
+    list: ListArgs,
+    #[command(flatten)]
+    time: TimeRange,
+    #[arg(long, value_name = "FILE", num_args = 1.., help = super::broker_log::HELP)]
+    broker_log: Vec<PathBuf>,
+}
+
 /// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
@@ -84,17 +110,17 @@ pub enum ListCommand {
     /// The nodes, with the columns of the console
     Nodes(ListArgs),
     /// The queues, with the columns of the console
-    Queues(ListArgs),
+    Queues(VhostListArgs),
     /// The connections, each with the load balancer through which it came
-    Connections(ListArgs),
+    Connections(VhostListArgs),
     /// The channels, with their prefetch and what is not acknowledged
-    Channels(ListArgs),
+    Channels(VhostListArgs),
     /// The policies, each with the queues that it matches
-    Policies(ListArgs),
+    Policies(VhostListArgs),
     /// The hosts, with their services, load, memory, disks and clock
     Hosts(ListArgs),
     /// What RabbitMQ, HAProxy and keepalived logged on every host
-    Logs(ListArgs),
+    Logs(LogsArgs),
     /// The rows of any pane: queues, usage, applications, exchanges, bindings, users, haproxy, vip, …
     List {
         /// The pane, by its name in the console
@@ -102,15 +128,17 @@ pub enum ListCommand {
         pane: String,
         /// Options of the lists.
         #[command(flatten)]
-        args: ListArgs,
+        args: VhostListArgs,
     },
 }
 
-/// A list that can be printed: its pane, and the source of its rows.
+/// A list to print: its pane, the source of its rows, and which of them were asked for.
 #[derive(Debug, Clone, Copy)]
 struct Printed<'a> {
     pane: &'a str,
     from: Option<SourceKind>,
+    vhost: Option<&'a str>,
+    window: Option<Window>,
 }
 
 /// Polls the sources that the focused list needs and that have not been polled yet.
@@ -141,14 +169,28 @@ async fn ask(engine: &Engine, app: &App, list: Printed<'_>, args: &ListArgs) -> 
     seen
 }
 
+pub(super) async fn run(options: &Options, command: &ListCommand, out: &Out) -> anyhow::Result<u8> {
+    let (list, args) = command.parts()?;
+    if let ListCommand::Logs(logs) = command
+        && !logs.broker_log.is_empty()
+    {
+        return given_logs::run(&logs.broker_log, list, args, out);
+    }
+    poll(&options.cluster_to_ask()?, list, args, out).await
+}
+
 /// Polls the sources once and prints the rows.
-pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Result<u8> {
-    let (list, args) = list.parts();
+async fn poll(
+    cluster: &Cluster,
+    list: Printed<'_>,
+    args: &ListArgs,
+    out: &Out,
+) -> anyhow::Result<u8> {
     let engine = out.engine(cluster);
     let is_of_queues = list.from == Some(SourceKind::Queues);
-    let need = Need::of(cluster, list, args, out.vhost())?;
+    let need = Need::of(cluster, list, args)?;
     if list.from == Some(SourceKind::Logs)
-        && (out.window().is_some() || args.faults || !args.filter.is_empty())
+        && (list.window.is_some() || args.faults || !args.filter.is_empty())
     {
         let engine = &engine;
         return Box::pin(
@@ -167,7 +209,7 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
         && let Some(page) = engine.fleet.sweep_queues().await
     {
         engine.close();
-        return print(&of_page(cluster, page, list, args)?, args, out).map(|()| 0);
+        return print(&of_page(cluster, page, list, args)?, list, args, out).map(|()| 0);
     }
     if is_of_queues && need.can_stream {
         let export = engine.fleet.export_queues().await;
@@ -195,7 +237,7 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
         bail!("the messages of the queues could not be counted: {why}");
     }
     say_gap(&app, list);
-    print(&app, args, out)?;
+    print(&app, list, args, out)?;
     ensure_decoded(undecoded_rows(&app, list), list).map(|()| 0)
 }
 
@@ -231,13 +273,13 @@ fn say_gap(app: &App, list: Printed<'_>) {
     }
 }
 
-fn print(app: &App, args: &ListArgs, out: &Out) -> anyhow::Result<()> {
+fn print(app: &App, list: Printed<'_>, args: &ListArgs, out: &Out) -> anyhow::Result<()> {
     let mut to = BufWriter::new(io::stdout().lock());
     let mut printer = Printer::new(args.format);
     Table::of_vhost(
         app,
         &printed_columns(app, args),
-        out.vhost(),
+        list.vhost,
         crate::clock::now(),
         |table| {
             if args.format == Format::Table {
@@ -272,15 +314,10 @@ struct Need {
 
 impl Need {
     /// Also checks the arguments, before anything is asked.
-    fn of(
-        cluster: &Cluster,
-        list: Printed<'_>,
-        args: &ListArgs,
-        vhost: Option<&str>,
-    ) -> anyhow::Result<Self> {
+    fn of(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<Self> {
         let mut app = shown(cluster, empty_model(cluster), list, args)?;
         let headings = app.list().headings();
-        if vhost.is_some() && headings.iter().all(|heading| heading.column != "vhost") {
+        if list.vhost.is_some() && headings.iter().all(|heading| heading.column != "vhost") {
             bail!("{} has no column `vhost`; use --filter instead", list.pane);
         }
         if let Some((column, rest)) = args
@@ -344,14 +381,14 @@ fn stream(
     );
     if args.format == Format::Table {
         export.pages(|page| {
-            Table::of_vhost(&with(page)?, &columns, out.vhost(), now, |table| {
+            Table::of_vhost(&with(page)?, &columns, list.vhost, now, |table| {
                 printer.measure(table);
                 Ok(())
             })
         })?;
     }
     export.pages(|page| {
-        Table::of_vhost(&with(page)?, &columns, out.vhost(), now, |table| {
+        Table::of_vhost(&with(page)?, &columns, list.vhost, now, |table| {
             printer.print(table, &mut to, Some(out))
         })
     })?;

@@ -1,5 +1,4 @@
-//! Owns the whole command line: the released `Cli`, which can gain no field, with the options that
-//! came later; and its usage errors, which never repeat a password.
+//! Parses the command line, and holds the options that choose a cluster. Its usage errors never repeat a password.
 
 mod tips;
 
@@ -7,28 +6,17 @@ use super::{Cli, Command, Common, select, spellings};
 use crate::discover::url::{BrokerUrl, Protocol};
 use crate::invocation::quoted;
 use crate::model::aim::Aim;
-use crate::model::incidents::window::Window;
 use crate::model::text::secrets::mask_argument;
 use anyhow::Context;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
 use std::ffi::OsString;
-use std::path::PathBuf;
-use std::time::Duration;
 use tips::with_tips;
 
 const URL_ENV: &str = "RMQTOP_URL";
 const EXPECTED: &str = "expected a URL such as http://USER@HOST:15672 or amqp://USER@HOST/VHOST";
-/// The ids of `--url URL`, and of the URL on its own.
-const FLAG: &str = "url";
+/// The id of a URL on its own.
 const WORD: &str = "broker";
-const AMQP: &str = "amqp-url";
-const VERBOSE: &str = "verbose";
-const BROKER_LOG: &str = "broker-log";
-const VHOST: &str = "vhost";
-const ACCEPT_LOSS: &str = "accept-loss";
-/// The lists that may have a column of virtual hosts.
-const WITH_VHOST: [&str; 5] = ["queues", "connections", "channels", "policies", "list"];
 
 /// Options of every command.
 #[derive(Debug, Clone)]
@@ -36,16 +24,6 @@ pub(super) struct Options {
     pub(super) common: Common,
     url: Option<BrokerUrl>,
     pub(super) amqp_url: Option<BrokerUrl>,
-    /// The files of `check --broker-log`.
-    pub(super) broker_logs: Vec<PathBuf>,
-    /// `check --verbose`.
-    pub(super) is_verbose: bool,
-    /// From `--since` and `--until`, if either was given.
-    pub(super) window: Option<Window>,
-    /// `--vhost` of a list.
-    pub(super) vhost: Option<String>,
-    /// `resume --accept-loss`.
-    pub(super) accepts_loss: bool,
 }
 
 impl From<&Common> for Options {
@@ -55,11 +33,6 @@ impl From<&Common> for Options {
             common,
             url: None,
             amqp_url: None,
-            broker_logs: Vec::new(),
-            is_verbose: false,
-            window: None,
-            vhost: None,
-            accepts_loss: false,
         }
     }
 }
@@ -111,8 +84,8 @@ impl Options {
         let options = [
             ("config", file.map(|it| it.to_string_lossy().into_owned())),
             ("cluster", self.common.cluster.clone().filter(is_named)),
-            (FLAG, url.map(|url| url.to_string())),
-            (AMQP, self.amqp_url.as_ref().map(ToString::to_string)),
+            ("url", url.map(|url| url.to_string())),
+            ("amqp-url", self.amqp_url.as_ref().map(ToString::to_string)),
         ];
         let given = options.into_iter();
         Aim::new(
@@ -125,57 +98,11 @@ impl Options {
 
 /// The command line without a URL on its own.
 fn strict() -> clap::Command {
-    let url = Arg::new(FLAG).long(FLAG).value_name("URL").global(true);
-    let url = url.help(
-        "A broker's URL, instead of a configuration; without either, RMQTOP_URL. The password may \
-         also come from RMQTOP_PASSWORD or a prompt",
-    );
-    let amqp = Arg::new(AMQP).long(AMQP).value_name("URL").global(true).help(
-        "Where to connect for messages, if that is not where the management API says: amqp://HOST:PORT, or \
-         amqps:// for TLS. The login is the same unless this URL has one",
-    );
-    let log = Arg::new(BROKER_LOG).long(BROKER_LOG).value_name("FILE");
-    let log = log.action(clap::ArgAction::Append).value_parser(clap::value_parser!(PathBuf)).help(
-        "Read the brokers' log from this file, or with - from standard input, instead of over SSH: for \
-         example what `docker logs` or `kubectl logs` prints. Repeat it for each member",
-    );
-    // `mut_subcommand` would move `check` to the end of the help.
-    let command = Cli::command().mut_subcommands(|sub| match sub.get_name() {
-        "check" => sub.arg(log.clone().conflicts_with("all")).arg(
-            Arg::new(VERBOSE)
-                .long(VERBOSE)
-                .action(clap::ArgAction::SetTrue)
-                .help("Show every finding with its evidence, as in a pipe"),
-        ),
-        "history" => sub
-            .args(time_range(
-                "Tell what happened from this time on [default: 24h]",
-            ))
-            .arg(log.clone().num_args(1..)),
-        "logs" => sub
-            .args(time_range(
-                "Search the logs from this time on [default: the last entries; with a filter, 24h]",
-            ))
-            .arg(log.clone().num_args(1..)),
-        "report" => sub.args(time_range(
-            "Draft a post-mortem of the incidents from this time on",
-        )),
+    // `mut_subcommand` would move them to the end of the help.
+    Cli::command().mut_subcommands(|sub| match sub.get_name() {
         "plan" | "run" => sub.subcommand(super::procedure::subcommand()),
-        "resume" => sub.arg(
-            Arg::new(ACCEPT_LOSS)
-                .long(ACCEPT_LOSS)
-                .action(clap::ArgAction::SetTrue)
-                .help("Go on though the remaining steps lose more than the plan named; confirmed like a purge"),
-        ),
-        name if WITH_VHOST.contains(&name) => sub.arg(
-            Arg::new(VHOST)
-                .long(VHOST)
-                .value_name("VHOST")
-                .help("Only the rows of this virtual host"),
-        ),
         _ => sub,
-    });
-    command.args([url, amqp].map(|arg| arg.help_heading("Global options")))
+    })
 }
 
 pub(super) fn command() -> clap::Command {
@@ -195,6 +122,8 @@ fn cli_of(matches: &ArgMatches) -> Result<Cli, clap::Error> {
         Some(args) => Ok(Cli {
             command: Some(Command::Procedure(args?)),
             common: Common::from_arg_matches(matches)?,
+            url: matches.get_one("url").cloned(),
+            amqp_url: matches.get_one("amqp_url").cloned(),
         }),
         None => Cli::from_arg_matches(matches),
     }
@@ -248,14 +177,7 @@ pub(super) fn parse_in(
     }
     let options = Options {
         url: given_url(&matches, &cli, args)?,
-        amqp_url: given_amqp_url(&matches, &cli)?,
-        broker_logs: given_logs(&matches),
-        is_verbose: has_flag(&matches, "check", VERBOSE),
-        accepts_loss: has_flag(&matches, "resume", ACCEPT_LOSS),
-        window: given_window(&matches)?,
-        vhost: WITH_VHOST
-            .iter()
-            .find_map(|name| matches.subcommand_matches(name)?.get_one(VHOST).cloned()),
+        amqp_url: given_amqp_url(&cli)?,
         common: cli.common,
     };
     let Some(vhost) = vhost.or_else(|| options.url().ok()??.vhost) else {
@@ -263,11 +185,6 @@ pub(super) fn parse_in(
     };
     let matches = in_vhost(command(), vhost.leak()).try_get_matches_from(args)?;
     Ok((cli_of(&matches)?.command, options))
-}
-
-fn has_flag(matches: &ArgMatches, subcommand: &str, flag: &str) -> bool {
-    let own = matches.subcommand_matches(subcommand);
-    own.is_some_and(|own| own.get_flag(flag))
 }
 
 /// Replaces the default of every `--vhost` that has one.
@@ -307,10 +224,10 @@ fn given_url(
 ) -> Result<Option<BrokerUrl>, clap::Error> {
     let refuse = |kind, words: &str| Err(command().error(kind, words));
     let conflict = |words| refuse(ErrorKind::ArgumentConflict, words);
-    let [flag, word] = [FLAG, WORD].map(|id| matches.get_one::<String>(id));
+    let (flag, word) = (cli.url.as_ref(), matches.get_one::<String>(WORD));
     let text = flag.or(word);
     // As a file, a queue or a cluster, it would be repeated in errors and in the journal.
-    let urls = [text, matches.get_one::<String>(AMQP)];
+    let urls = [text, cli.amqp_url.as_ref()];
     let is_stray =
         |arg: &str| urls.iter().flatten().all(|url| *url != arg) && is_url_with_password(arg);
     let is_init = matches!(cli.command, Some(Command::Init(_)));
@@ -336,16 +253,8 @@ fn given_url(
     }
 }
 
-fn given_logs(matches: &ArgMatches) -> Vec<PathBuf> {
-    let check = ["check", "history", "logs"]
-        .into_iter()
-        .find_map(|name| matches.subcommand_matches(name));
-    let paths = check.and_then(|check| check.get_many::<PathBuf>(BROKER_LOG));
-    paths.into_iter().flatten().cloned().collect()
-}
-
-fn given_amqp_url(matches: &ArgMatches, cli: &Cli) -> Result<Option<BrokerUrl>, clap::Error> {
-    let Some(text) = matches.get_one::<String>(AMQP) else {
+fn given_amqp_url(cli: &Cli) -> Result<Option<BrokerUrl>, clap::Error> {
+    let Some(text) = &cli.amqp_url else {
         return Ok(None);
     };
     if matches!(cli.command, Some(Command::Init(_) | Command::Demo(_))) {
@@ -374,51 +283,4 @@ fn is_url_with_password(text: &str) -> bool {
     let is_brokers = |url: BrokerUrl| matches!(url.port, Some(5671 | 5672 | 15671 | 15672));
     mask_argument(text) != text
         && (has_scheme || (scheme.is_none() && text.parse().is_ok_and(is_brokers)))
-}
-
-fn time_range(help: &str) -> [Arg; 2] {
-    let time = |name: &'static str| {
-        Arg::new(name)
-            .long(name)
-            .value_name("TIME")
-            .allow_hyphen_values(true)
-            .display_order(0)
-    };
-    [
-        time("since").help(format!(
-            "{help}. Write 2h, 03:10, yesterday or '2026-12-31 22:00'"
-        )),
-        time("until").help("Up to this time [default: now]"),
-    ]
-}
-
-/// A duration, or how long ago a time of `--since` was.
-pub(super) fn time_since(text: &str) -> Result<Duration, String> {
-    crate::model::moment::duration(text).or_else(|_no_duration| {
-        let now = crate::clock::now()
-            .wall
-            .to_zoned_datetime(jiff::tz::TimeZone::system());
-        let window = Window::parse(Some(text), None, &now).map_err(|error| error.to_string())?;
-        Ok(window.until.duration_since(window.since).unsigned_abs())
-    })
-}
-
-fn given_window(matches: &ArgMatches) -> Result<Option<Window>, clap::Error> {
-    let Some(("history" | "logs" | "report", own)) = matches.subcommand() else {
-        return Ok(None);
-    };
-    let [since, until] = ["since", "until"].map(|id| own.get_one::<String>(id).map(String::as_str));
-    let now = crate::clock::now()
-        .wall
-        .to_zoned_datetime(jiff::tz::TimeZone::system());
-    let window = since
-        .or(until)
-        .map(|_| Window::parse(since, until, &now))
-        .transpose();
-    window.map_err(|error| {
-        clap::Error::raw(
-            ErrorKind::InvalidValue,
-            format!("{}\n", crate::model::escape::terminal(&error.to_string())),
-        )
-    })
 }

@@ -8,7 +8,6 @@ use crate::engine::Engine;
 use crate::findings::Severity;
 use crate::model::aim::Aim;
 use crate::model::escape;
-use crate::model::incidents::window::Window;
 use crate::view::text::cut_end;
 use anstyle::{AnsiColor, Style};
 use std::fmt::Display;
@@ -66,27 +65,6 @@ impl Out {
         let mut options = self.options.clone();
         options.common.cluster = Some(cluster.to_owned());
         Self { options, ..*self }
-    }
-
-    /// The width of the terminal, if a person reads the output and has not asked for all of it.
-    pub(super) fn summary_width(&self) -> Option<usize> {
-        let size = || {
-            crossterm::terminal::size()
-                .ok()
-                .filter(|(columns, _)| *columns > 20)
-        };
-        (io::stdout().is_terminal() && !self.options.is_verbose)
-            .then(|| size().map_or(80, |(columns, _)| columns.into()))
-    }
-
-    /// The time that `--since` and `--until` chose.
-    pub(super) const fn window(&self) -> Option<Window> {
-        self.options.window
-    }
-
-    /// The virtual host that `--vhost` chose for a list.
-    pub(super) fn vhost(&self) -> Option<&str> {
-        self.options.vhost.as_deref()
     }
 
     pub(super) fn aim(&self) -> Aim {

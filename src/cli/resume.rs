@@ -36,6 +36,9 @@ pub struct ResumeArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
+    /// Go on though the remaining steps lose more than the plan named; confirmed like a purge
+    #[arg(long)]
+    pub accept_loss: bool,
 }
 
 /// Options of `abandon`.
@@ -67,14 +70,7 @@ pub(super) async fn resume(options: &Options, args: &ResumeArgs, out: &Out) -> a
     }
     let engine = out.engine(&cluster);
     announce(&cluster);
-    let code = go_on(
-        &engine,
-        &run,
-        &mode,
-        (args, options.accepts_loss),
-        &out.about(&cluster.name),
-    )
-    .await;
+    let code = go_on(&engine, &run, &mode, args, &out.about(&cluster.name)).await;
     engine.close();
     code
 }
@@ -83,7 +79,7 @@ async fn go_on(
     engine: &Engine,
     run: &RunId,
     mode: &Mode,
-    (args, accepts_loss): (&ResumeArgs, bool),
+    args: &ResumeArgs,
     out: &Out,
 ) -> anyhow::Result<u8> {
     let execute = if args.execute {
@@ -111,7 +107,7 @@ async fn go_on(
     let unconfirmed = offer
         .resumption()
         .filter(|resumption| !resumption.new_losses.is_empty());
-    if let Some(resumption) = unconfirmed.filter(|_| !accepts_loss) {
+    if let Some(resumption) = unconfirmed.filter(|_| !args.accept_loss) {
         let until = resumption
             .remainder
             .after_restoring()

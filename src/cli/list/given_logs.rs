@@ -1,7 +1,7 @@
 //! `logs --broker-log`: the entries of files, without a cluster.
 
 use super::log_search::{add_entries, matching, say_extent};
-use super::{ListCommand, print, shown};
+use super::{ListArgs, Printed, print, shown};
 use crate::cli::broker_log::{Wanted, failure, scan};
 use crate::cli::output::Out;
 use crate::engine::empty_model;
@@ -33,8 +33,12 @@ fn row(entry: &Entry) -> Option<LogEntry> {
     })
 }
 
-pub(in crate::cli) fn run(paths: &[PathBuf], list: &ListCommand, out: &Out) -> anyhow::Result<u8> {
-    let (list, args) = list.parts();
+pub(super) fn run(
+    paths: &[PathBuf],
+    list: Printed<'_>,
+    args: &ListArgs,
+    out: &Out,
+) -> anyhow::Result<u8> {
     let cluster = crate::cli::select::no_cluster()?;
     let mut model = shown(&cluster, empty_model(&cluster), list, args)?.model;
     let mut keep = |name: &str, entries: &[LogEntry]| -> anyhow::Result<()> {
@@ -63,7 +67,7 @@ pub(in crate::cli) fn run(paths: &[PathBuf], list: &ListCommand, out: &Out) -> a
                     entry.is_brokers() || row.as_ref().is_some_and(|row| row.level > Level::Info);
                 let batch = batches.entry(name.to_owned()).or_default();
                 batch.extend(
-                    row.filter(|row| out.window().is_none_or(|window| window.contains(row.at))),
+                    row.filter(|row| list.window.is_none_or(|window| window.contains(row.at))),
                 );
                 if batch.len() >= BATCH && outcome.is_ok() {
                     outcome = keep(name, &std::mem::take(batch));
@@ -78,6 +82,6 @@ pub(in crate::cli) fn run(paths: &[PathBuf], list: &ListCommand, out: &Out) -> a
             .iter()
             .try_for_each(|(name, batch)| keep(name, batch))?;
     }
-    say_extent(&model, out);
-    print(&shown(&cluster, model, list, args)?, args, out).map(|()| 0)
+    say_extent(&model, list.window);
+    print(&shown(&cluster, model, list, args)?, list, args, out).map(|()| 0)
 }

@@ -97,9 +97,10 @@ impl LogSearch<'_> {
             drop_copies(&mut entries);
             add_entries(&mut model, host, entries);
         }
-        say_extent(&model, self.out);
+        say_extent(&model, self.list.window);
         print(
             &shown(cluster, model, self.list, self.args)?,
+            self.list,
             self.args,
             self.out,
         )
@@ -108,8 +109,8 @@ impl LogSearch<'_> {
 
     fn last_entries(&self, latest: &Model, host: &HostName) -> anyhow::Result<Vec<LogEntry>> {
         let is_asked = |at| {
-            self.out
-                .window()
+            self.list
+                .window
                 .is_none_or(|window| (window.since..=window.until).contains(&at))
         };
         let rows = latest
@@ -145,8 +146,8 @@ impl LogSearch<'_> {
     async fn search(&self, host: &HostEntry) -> anyhow::Result<(Vec<LogEntry>, Vec<String>)> {
         let selection = self.selection(&host.name)?;
         let mut window = self
-            .out
-            .window()
+            .list
+            .window
             .unwrap_or(Window::day_before(clock::now().wall));
         let mut entries = Vec::new();
         for _ in 0..PAGES {
@@ -169,7 +170,7 @@ impl LogSearch<'_> {
                     let late = logs
                         .reach
                         .get(&LogSource::BrokerLog)
-                        .filter(|first| self.out.window().is_some() && **first > window.since);
+                        .filter(|first| self.list.window.is_some() && **first > window.since);
                     logs.missing.extend(
                         late.map(|first| format!("the broker's log begins at {}", local(*first))),
                     );
@@ -222,8 +223,8 @@ pub(super) fn matching(
 }
 
 /// Says which time was searched, and whether older entries are left out.
-pub(super) fn say_extent(model: &Model, out: &Out) {
-    if let Some(window) = out.window() {
+pub(super) fn say_extent(model: &Model, window: Option<Window>) {
+    if let Some(window) = window {
         say(format_args!(
             "rmqtop: entries {}",
             window.describe(&clock::now().wall.to_zoned_datetime(TimeZone::system()))

@@ -16,22 +16,35 @@ const OWN: [(&str, SourceKind); 7] = [
 ];
 
 impl ListCommand {
-    pub(super) fn parts(&self) -> (Printed<'_>, &ListArgs) {
-        let (pane, args) = match self {
-            Self::Nodes(args) => ("nodes", args),
-            Self::Queues(args) => ("queues", args),
-            Self::Connections(args) => ("connections", args),
-            Self::Channels(args) => ("channels", args),
-            Self::Policies(args) => ("policies", args),
-            Self::Hosts(args) => ("hosts", args),
-            Self::Logs(args) => ("logs", args),
-            Self::List { pane, args } => (pane.as_str(), args),
+    pub(super) fn parts(&self) -> Result<(Printed<'_>, &ListArgs), clap::Error> {
+        let (pane, args, vhost) = match self {
+            Self::Nodes(args) => ("nodes", args, None),
+            Self::Queues(args) => ("queues", &args.list, args.vhost.as_deref()),
+            Self::Connections(args) => ("connections", &args.list, args.vhost.as_deref()),
+            Self::Channels(args) => ("channels", &args.list, args.vhost.as_deref()),
+            Self::Policies(args) => ("policies", &args.list, args.vhost.as_deref()),
+            Self::Hosts(args) => ("hosts", args, None),
+            Self::Logs(args) => ("logs", &args.list, None),
+            Self::List { pane, args } => (pane.as_str(), &args.list, args.vhost.as_deref()),
+        };
+        let window = if let Self::Logs(args) = self {
+            args.time.window()?
+        } else {
+            None
         };
         let from = OWN
             .iter()
             .find(|(name, _)| *name == pane)
             .map(|(_, from)| *from);
-        (Printed { pane, from }, args)
+        Ok((
+            Printed {
+                pane,
+                from,
+                vhost,
+                window,
+            },
+            args,
+        ))
     }
 }
 

@@ -69,7 +69,7 @@ pub(in crate::cli) async fn resume(
     args: &ResumeArgs,
     out: &Out,
 ) -> anyhow::Result<u8> {
-    if !args.confirm.is_empty() || options.accepts_loss || args.format != Format::Text {
+    if !args.confirm.is_empty() || args.accept_loss || args.format != Format::Text {
         say("a procedure takes no --confirm, --accept-loss or --format: it asks at each step");
         return Ok(outcome::USAGE);
     }
