@@ -32,7 +32,8 @@ fn without_figures(text: &str) -> String {
         ))
         .unwrap()
     });
-    FIGURE.replace_all(text, "#").into_owned()
+    let text = text.replace(concat!(env!("CARGO_MANIFEST_DIR"), "/"), "");
+    FIGURE.replace_all(&text, "#").into_owned()
 }
 
 fn checks(preflight: &[Preflight]) -> String {

@@ -124,12 +124,24 @@ fn moving(action: &Action, arguments: &str) -> Result<Plan, Refusal> {
 }
 
 fn with_arguments(cluster: &Cluster, action: &Action, arguments: &str) -> Result<Plan, Refusal> {
+    with_returned(cluster, action, arguments, Some(0))
+}
+
+/// `returned` is how many ready messages have been delivered before, if the broker says.
+fn with_returned(
+    cluster: &Cluster,
+    action: &Action,
+    arguments: &str,
+    returned: Option<u64>,
+) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
     let mut model = cluster.model(now);
     for thing in (action.spec().looks_into)(action) {
         let mut seen = cluster.look_into(&thing, now);
         if let Ok(Payload::Queue(report)) = &mut seen.outcome {
             report.arguments = serde_json::from_str(arguments).unwrap();
+            report.returned = returned;
+            report.figures.unacknowledged = Some(0);
         }
         model.apply(seen);
     }
@@ -279,6 +291,24 @@ fn a_look_needs_room_for_copies_if_it_counts_as_a_delivery(
             "{refusal}"
         ),
     }
+}
+
+/// One of them may be past a limit that was lowered since.
+#[rstest]
+fn a_look_needs_room_for_copies_if_messages_may_have_been_returned(
+    #[values(Some(3), None)] returned: Option<u64>,
+) {
+    let mut cluster = with_queues();
+    cluster.version = "4.3.6".into();
+    let look = Action::QueueLook {
+        vhost: VhostName::new("/"),
+        queue: QueueName::new("paid"),
+        limit: 10,
+        from: Start::Last,
+    };
+    assert!(with_returned(&cluster, &look, "{}", returned).is_ok());
+    let refusal = with_returned(&cluster, &look, r#"{"x-max-length":39}"#, returned).unwrap_err();
+    assert!(refusal.reason.contains("last delivery"), "{refusal}");
 }
 
 /// Thirty of forty were to be moved, and the connection broke before any report.

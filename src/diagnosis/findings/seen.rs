@@ -109,7 +109,7 @@ impl Seen {
             if let [_, .., last] = known.returns.as_slice() {
                 finding.span.began.get_or_insert(*last);
             }
-            if !known.is_open || (known.missed_at.is_some() && !known.is_same_fault(finding)) {
+            if !known.is_open || (known.missed_at.is_some() && known.case != finding.case) {
                 if std::mem::take(&mut known.by_run) {
                     known.begun.pop();
                 }
@@ -169,7 +169,7 @@ impl Known {
             && !finding.is_by_run
             && finding.span.interval.is_none()
             && !matches!(finding.rule, Rule::F2 | Rule::S1);
-        if !self.is_same_fault(finding) || !is_fault {
+        if self.case != finding.case || !is_fault {
             self.returns.clear();
         }
         if is_fault && (was_away || self.returns.is_empty()) {
@@ -196,16 +196,6 @@ impl Known {
         span.last_seen = self.last_seen;
         let finding = Draft::new(Rule::F9, Severity::Warning, Subject::Clients, title);
         (span.state == State::Ongoing).then_some(Draft { span, ..finding })
-    }
-
-    fn is_same_fault(&self, finding: &Draft) -> bool {
-        if finding.foreign_id.is_none() {
-            return self.case == finding.case;
-        }
-        // A caller's finding has only its title, whose figures may differ. The digit in `node1` is part of a name.
-        let is_word = |word: &&str| !word.starts_with(|it: char| it.is_ascii_digit());
-        let words = |title| str::split(title, [' ', '(']).filter(is_word);
-        words(&self.title).eq(words(&finding.title))
     }
 }
 
@@ -286,20 +276,21 @@ mod tests {
 
     #[test]
     fn another_fault_soon_after_a_recovery_has_its_own_age() {
-        let begun = |titles: [Option<&str>; 3]| {
+        let begun = |cases: [Option<&str>; 3]| {
             let (mut seen, mut found) = (Seen::default(), Vec::new());
-            for (second, title) in [0, 10, 20].into_iter().zip(titles) {
-                let finding =
-                    |title| Draft::new(Rule::N1, Severity::Critical, Subject::Clients, title);
-                found = Vec::from_iter(title.map(finding));
+            for (second, case) in [0, 10, 20].into_iter().zip(cases) {
+                let finding = |case: &str| Draft {
+                    case: Some(case.to_owned()),
+                    ..Draft::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down")
+                };
+                found = Vec::from_iter(case.map(finding));
                 seen.record(&mut found, at(0) + SignedDuration::from_secs(second));
             }
             found[0].first_seen.unwrap().as_second()
         };
         assert_eq!(begun([Some("stopped"), None, Some("dead")]), 20);
-        assert_eq!(begun([Some("node1 down"), None, Some("node2 down")]), 20);
         assert_eq!(
-            begun([Some("9 down"), None, Some("12 down")]),
+            begun([Some("stopped"), None, Some("stopped")]),
             0,
             "a late answer"
         );
