@@ -36,6 +36,14 @@ fn without_figures(text: &str) -> String {
     FIGURE.replace_all(&text, "#").into_owned()
 }
 
+/// Also without what depends on the moment: the deepest queues, and which of two time limits ran out first.
+fn steady(text: &str) -> String {
+    static QUEUES: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r": (orders|invoices|carts|audit|mail|stock)\b.*").unwrap());
+    let text = without_figures(text).replace("no connection within #", "the host does not answer");
+    QUEUES.replace(&text, ": QUEUES").into_owned()
+}
+
 fn checks(preflight: &[Preflight]) -> String {
     let mut words = Vec::new();
     for check in preflight {
@@ -51,7 +59,10 @@ fn checks(preflight: &[Preflight]) -> String {
 fn describe(plan: &Plan) -> String {
     let mut text = format!("harm: {:?}\n{}", plan.harm(), checks(&plan.preflight));
     for effect in &plan.blast_radius {
-        writeln!(text, "  {}", without_figures(effect)).unwrap();
+        // It comes and goes as messages arrive between two readings.
+        if !effect.starts_with("it takes the first ones") {
+            writeln!(text, "  {}", steady(effect)).unwrap();
+        }
     }
     for step in &plan.steps {
         writeln!(
@@ -100,9 +111,12 @@ async fn answer(scenario: Scenario, line: &str) -> String {
     match engine.propose(&typed(line), Attestation::default()).await {
         Ok(proposal) => describe(&proposal.plan),
         Err(refusal) => {
-            let instead = refusal.instead.as_ref().map_or("", |advice| advice.words());
-            let words = format!("refused: {}\ninstead: {instead}\n", refusal.reason);
-            without_figures(&words) + &checks(&refusal.preflight)
+            let reason = steady(&refusal.reason);
+            let instead = without_figures(refusal.advice().unwrap_or_default());
+            format!(
+                "refused: {reason}\ninstead: {instead}\n{}",
+                checks(&refusal.preflight)
+            )
         }
     }
 }
