@@ -91,7 +91,11 @@ pub(super) fn is_repair(disturbance: &Disturbance, model: &Model, now: Moment) -
     members.retain(|node| model.is_member(node, now) != Some(false));
     let away = members.iter().filter(|node| is_away(node)).count();
     let may_need_majority = model.capability(now).needs_majority() != Some(false);
-    if away > 0 && (away == members.len() || (may_need_majority && away * 2 >= members.len())) {
+    if away > 0 && may_need_majority && away * 2 >= members.len() {
+        return true;
+    }
+    let serves_nothing = |node: &NodeName| is_away(node) || is_fresh(node, model, now);
+    if !members.is_empty() && members.iter().all(serves_nothing) {
         return true;
     }
     let mut disruptions = disturbance.disruptions.iter();
@@ -112,4 +116,16 @@ pub(super) fn is_repair(disturbance: &Disturbance, model: &Model, now: Moment) -
         | Disruption::MoveLeaders
         | Disruption::StopLink(_) => false,
     })
+}
+
+/// Whether `rabbitmqctl` shows the node as a new installation, whose API a firewall may still hide.
+fn is_fresh(node: &NodeName, model: &Model, now: Moment) -> bool {
+    let Some(host) = model.inventory.host_of(node) else {
+        return false;
+    };
+    let Some(status) = Model::current(&model.contents, &host.name, SourceKind::Contents, now)
+    else {
+        return false;
+    };
+    status.members().eq([node]) && status.holdings.is_some_and(|held| held.is_fresh())
 }

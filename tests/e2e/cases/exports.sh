@@ -27,7 +27,10 @@ case_bad_messages_are_found_saved_and_put_back() {
     fill_orders quorum 3000
     on_queue quorum queue-look quorum --match 'body:"id":2907,'
     expect "a compressed body is found and decoded" says '"id": 2907'
-    on_queue quorum queue-export quorum --match poison --remove --output "$CASE_DIR/bad"
+    RUN_SECONDS=600 rmqtop run queue-export quorum --match poison --remove --output "$CASE_DIR/bad" --execute --confirm quorum
+    # Each order has a binary header, which a search of the whole message cannot judge.
+    expect_code 6
+    expect "what was not judged" says '2997 could not be judged'
     expect "how far it looked" says '3 saved and removed; looked at 3000 of 3000'
     expect_same "its mode" 600 "$(stat -c %a "$CASE_DIR/bad")"
     refused_for 'never overwritten' queue-export quorum --output "$CASE_DIR/bad"
