@@ -191,7 +191,9 @@ async fn check_clusters(
         }
         (Format::Prometheus, all) => out.line(&prometheus::metrics(all))?,
         (Format::Text, all) => {
-            if let Some(width) = summary_width().filter(|_| !args.verbose) {
+            if !args.verbose
+                && let Some(width) = summary_width()
+            {
                 let lines = all
                     .iter()
                     .flat_map(|checked| short::lines(checked, width, out));

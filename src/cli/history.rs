@@ -118,7 +118,9 @@ async fn read(
     let window = asked.or(whole).unwrap_or(window);
     let mut chronicle = Chronicle::reconstruct(&Inventory::default(), window, &evidence);
     // A silence begins before the entry that reports it.
-    if let Some(first) = chronicle.incidents.first().filter(|_| asked.is_none()) {
+    if asked.is_none()
+        && let Some(first) = chronicle.incidents.first()
+    {
         chronicle.window.since = window.since.min(first.start);
     }
     Ok((name, chronicle))

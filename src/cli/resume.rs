@@ -107,7 +107,9 @@ async fn go_on(
     let unconfirmed = offer
         .resumption()
         .filter(|resumption| !resumption.new_losses.is_empty());
-    if let Some(resumption) = unconfirmed.filter(|_| !args.accept_loss) {
+    if !args.accept_loss
+        && let Some(resumption) = unconfirmed
+    {
         let until = resumption
             .remainder
             .after_restoring()
