@@ -224,7 +224,8 @@ fn given_url(
 ) -> Result<Option<BrokerUrl>, clap::Error> {
     let refuse = |kind, words: &str| Err(command().error(kind, words));
     let conflict = |words| refuse(ErrorKind::ArgumentConflict, words);
-    let (flag, word) = (cli.url.as_ref(), matches.get_one::<String>(WORD));
+    let flag = cli.url.as_ref();
+    let word = matches.get_one::<String>(WORD);
     let text = flag.or(word);
     // As a file, a queue or a cluster, it would be repeated in errors and in the journal.
     let urls = [text, cli.amqp_url.as_ref()];

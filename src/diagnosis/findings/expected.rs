@@ -1,4 +1,4 @@
-//! Owns D22: a finding that a run in progress causes stays visible, but raises no alert. A fault that
+//! A finding that a run in progress causes stays visible, but raises no alert. A fault that
 //! no run causes, such as an alarm or a VIP without a holder, counts even if it concerns the run's
 //! target.
 

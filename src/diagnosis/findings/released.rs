@@ -10,7 +10,7 @@ use std::borrow::Cow;
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// The rule id: `D1` … `D22` for correlation rules; `N…`, `Q…`, `S…`, `V…` for plain states.
+    /// The rule id: `D…` for correlation rules; `N…`, `Q…`, `S…`, `V…` for plain states.
     pub id: String,
     /// Its severity.
     pub severity: Severity,
