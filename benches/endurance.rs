@@ -6,12 +6,11 @@
 use anyhow::{Context, bail};
 use clap::Parser;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
-use rmqtop::app::Setup;
-use rmqtop::cli::demo::{Demo, DemoArgs};
-use rmqtop::cli::{Cli, console};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::stage::Stage;
-use rmqtop::sim::world::{Air, Event, MEMORY_LIMIT, Release, Unit};
+use rmqtop_cli::commands::console;
+use rmqtop_cli::{Cli, Demo, DemoArgs};
+use rmqtop_console::Setup;
+use rmqtop_simulator::world::MEMORY_LIMIT;
+use rmqtop_simulator::{Air, Event, Release, Scenario, Stage, Unit};
 use std::io::{Read, Write};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};

@@ -6,22 +6,15 @@ use anyhow::{Context, bail};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Rect};
 use ratatui::widgets::{Row, StatefulWidget, Table, TableState};
-use rmqtop::app::msg::{Msg, Stroke};
-use rmqtop::app::{App, Setup};
-use rmqtop::guard::{Mode, ReadOnly};
-use rmqtop::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType};
-use rmqtop::model::format;
-use rmqtop::model::inventory::Inventory;
-use rmqtop::model::moment::Moment;
-use rmqtop::model::name::{HostName, NodeName, QueueName, VhostName};
-use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
-use rmqtop::model::text::Shown;
-use rmqtop::tui::input;
-use rmqtop::view::draw_on;
-use rmqtop::view::glyphs::Charset;
-use rmqtop::view::pane::panes;
-use rmqtop::view::theme::Theme;
-use rmqtop::view::theme::color::Depth;
+use rmqtop_console::panes::panes;
+use rmqtop_console::screen::draw_on;
+use rmqtop_console::terminal::input;
+use rmqtop_console::{App, Charset, ColorDepth, Msg, Setup, Stroke, Theme};
+use rmqtop_model::text::format;
+use rmqtop_model::{
+    HostName, Inventory, Mode, Moment, NodeName, Observation, Payload, QueueFacts, QueueFigures,
+    QueueName, QueuePage, QueueRow, QueueType, ReadOnly, Shown, SourceId, SourceKind, VhostName,
+};
 use std::hint::black_box;
 use std::io::Write;
 use std::sync::Arc;
@@ -34,7 +27,8 @@ fn main() -> anyhow::Result<()> {
     let page = queues()?;
     let stock = median(5, || stock_table(&page));
     let mut app = console(page)?;
-    let theme = Theme::embedded("dark", Depth::TrueColor, Charset::Unicode).context("no theme")?;
+    let theme =
+        Theme::embedded("dark", ColorDepth::TrueColor, Charset::Unicode).context("no theme")?;
     app.update(
         Msg::Resized {
             width: SCREEN.width,

@@ -1,32 +1,23 @@
-//! Checks what Cargo cannot see: the layers inside each crate, which modules are pure, and the rules for files.
+//! Checks what Cargo cannot see: which code is pure, what a folder must not use, and the rules for files.
 
 use regex::Regex;
-use rmqtop::action::Runbook;
+use rmqtop_runbooks::Runbook;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use strum::IntoEnumIterator;
 
-/// The modules of each crate. Each may use only those before it.
-const LAYERS: [(&str, &[&str]); 7] = [
-    (
-        "core",
-        &["syntax", "scripts", "model", "invocation", "input", "clock"],
-    ),
-    (
-        "planning",
-        &["blueprint", "action", "runbook", "guard", "runs"],
-    ),
-    ("diagnosis", &["findings", "lint", "timeline"]),
-    ("io", &["system", "config", "remote", "sources", "discover"]),
-    ("execution", &["executor", "engine"]),
-    ("console", &["app", "view", "tui"]),
-    ("simulator", &["sim"]),
-];
-
-/// All other modules are pure.
-const IMPURE: [&str; 11] = [
-    "input", "clock", "system", "config", "remote", "sources", "discover", "executor", "engine",
-    "tui", "cli",
+/// All other code is pure.
+const IMPURE: [&str; 9] = [
+    "cli",
+    "connections",
+    "console/terminal",
+    "executor",
+    "main",
+    "model/clock",
+    "model/input",
+    "scripts/build",
+    "sources",
 ];
 
 const IO_AND_CLOCK: [&str; 6] = [
@@ -35,56 +26,53 @@ const IO_AND_CLOCK: [&str; 6] = [
     "std::env",
     "Instant::now",
     "Timestamp::now",
-    "crate::clock",
+    "clock::now",
 ];
 
-/// What a module must not use, though its crate may.
-const FORBIDDEN: [(&str, &[&str]); 13] = [
+/// What a crate or a folder must not use, though Cargo would let it.
+const FORBIDDEN: [(&str, &[&str]); 14] = [
     ("model", &["scripts::change"]),
-    ("invocation", &["model::Model"]),
-    ("blueprint", &["crate::model", "crate::invocation"]),
-    ("guard", &["model::Model"]),
-    ("findings", &["crate::input", "runbook::plan"]),
+    ("commands", &["Model"]),
+    ("runbooks/templates", &["rmqtop_model", "rmqtop_commands"]),
+    ("runbooks/guard", &["Model"]),
+    ("diagnosis/findings", &["input::", "Plan"]),
+    ("diagnosis/rules", &["input::", "Plan"]),
+    ("connections", &["Model", "Timestamp::now"]),
     (
-        "config",
-        &[
-            "crate::guard",
-            "crate::invocation",
-            "model::Model",
-            "tokio::",
-            "reqwest::",
-        ],
+        "connections/config",
+        &["rmqtop_commands", "tokio::", "reqwest::"],
     ),
-    ("remote", &["model::Model", "Timestamp::now"]),
-    ("sources", &["crate::guard", "openssh::", "Timestamp::now"]),
-    (
-        "discover",
-        &[
-            "crate::guard",
-            "openssh::",
-            "lapin::",
-            "std::fs",
-            "std::process",
-        ],
-    ),
-    (
-        "executor",
-        &["crate::config", "secrecy::", "Timestamp::now"],
-    ),
-    ("engine", &["Timestamp::now"]),
-    ("app", &["tokio::", "ratatui::", "anyhow::"]),
-    ("view", &["tokio::", "crossterm::", "anyhow::"]),
+    ("sources", &["Permit", "openssh::", "Timestamp::now"]),
+    ("sources/discover", &["lapin::", "std::fs", "std::process"]),
+    ("executor", &["Timestamp::now"]),
+    ("executor/steps", &["config::", "secrecy::"]),
+    ("executor/journal", &["config::", "secrecy::"]),
+    ("console/state", &["ratatui::"]),
 ];
 
-/// The source files, by their paths inside their crates.
+/// The source files without the tests, by their paths below `src`.
 fn sources() -> Vec<(PathBuf, String)> {
-    let inside = |(path, text): (PathBuf, String)| {
-        let inner = LAYERS
-            .iter()
-            .find_map(|(name, _)| path.strip_prefix(name).ok());
-        (inner.unwrap_or(&path).to_owned(), text)
-    };
-    files_in("src").into_iter().map(inside).collect()
+    let mut files = files_in("src");
+    files.retain(|(path, _)| {
+        let module = path.with_extension("");
+        !module.iter().any(|part| part == "tests") && !is_in(path, "cli/maintenance")
+    });
+    files
+}
+
+/// Whether a file is the module at `place`, or lies below it.
+fn is_in(path: &Path, place: &str) -> bool {
+    path.with_extension("").starts_with(place)
+}
+
+/// Whether the code has this path, or this whole name.
+fn mentions(code: &str, name: &str) -> bool {
+    let is_part = |letter: char| letter.is_alphanumeric() || letter == '_';
+    code.match_indices(name).any(|(at, _)| {
+        let (before, rest) = code.split_at(at);
+        let after = rest.strip_prefix(name).unwrap();
+        name.contains("::") || !(before.ends_with(is_part) || after.starts_with(is_part))
+    })
 }
 
 fn files_in(folder: &str) -> Vec<(PathBuf, String)> {
@@ -106,17 +94,6 @@ fn files_in(folder: &str) -> Vec<(PathBuf, String)> {
     files
 }
 
-/// The module of a file: its first folder, or its file name at the top level.
-fn module_of(path: &Path) -> String {
-    let first = path
-        .components()
-        .next()
-        .unwrap()
-        .as_os_str()
-        .to_string_lossy();
-    first.trim_end_matches(".rs").to_owned()
-}
-
 /// The code without its comments and its test module, which is always at the end.
 fn code(text: &str) -> String {
     let body = text.split("#[cfg(test)]\nmod tests").next().unwrap_or(text);
@@ -127,44 +104,28 @@ fn code(text: &str) -> String {
 }
 
 #[test]
-fn every_dependency_points_the_right_way() {
-    let mut faults = Vec::new();
-    for (path, text) in sources() {
-        let module = module_of(&path);
-        if ["main", "lib", "build", "cli"].contains(&module.as_str()) {
-            continue;
-        }
-        let from_here = LAYERS.iter().find_map(|(_, modules)| {
-            modules.get(modules.iter().position(|name| *name == module)?..)
-        });
-        let from_here = from_here.unwrap_or_else(|| panic!("`{module}` is not in LAYERS"));
-        for above in from_here.iter().skip(1) {
-            if code(&text).contains(&format!("crate::{above}")) {
-                faults.push(format!("{} uses `{above}`", path.display()));
-            }
-        }
-    }
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
-}
-
-#[test]
 fn no_module_uses_what_it_must_not() {
     let mut faults = Vec::new();
     for (path, text) in sources() {
-        let module = module_of(&path);
-        let mut words: Vec<&str> = Vec::new();
-        if !IMPURE.contains(&module.as_str()) && !["main", "build"].contains(&module.as_str()) {
-            words.extend(IO_AND_CLOCK);
+        let mut names: Vec<&str> = Vec::new();
+        if !IMPURE.iter().any(|place| is_in(&path, place)) {
+            names.extend(IO_AND_CLOCK);
+            if is_in(&path, "console") {
+                names.extend(["tokio::", "anyhow::"]);
+            }
         }
-        if module == "sim" {
+        if is_in(&path, "simulator") {
             // It runs in real time; its core has a test of its own.
-            words.retain(|word| *word != "Instant::now");
+            names.retain(|name| *name != "Instant::now");
         }
-        let rows = FORBIDDEN.iter().filter(|(name, _)| *name == module);
-        words.extend(rows.flat_map(|(_, words)| *words));
+        for (place, forbidden) in FORBIDDEN {
+            if is_in(&path, place) {
+                names.extend(forbidden);
+            }
+        }
         let code = code(&text);
-        for word in words.into_iter().filter(|word| code.contains(word)) {
-            faults.push(format!("{} uses {word}", path.display()));
+        for name in names.into_iter().filter(|name| mentions(&code, name)) {
+            faults.push(format!("{} uses {name}", path.display()));
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
@@ -172,39 +133,44 @@ fn no_module_uses_what_it_must_not() {
 
 /// Cargo builds a crate that `default-members` lacks, but does not run its tests.
 #[test]
-fn every_crate_is_tested_and_says_that_it_is_internal() {
+fn every_crate_is_tested() {
     let manifest = include_str!("../Cargo.toml");
     let (_, members) = manifest.split_once("default-members = [").unwrap();
     let (members, _) = members.split_once(']').unwrap();
-    for (path, text) in files_in("src") {
-        if path.ends_with("lib.rs") && path != Path::new("lib.rs") {
-            let name = module_of(&path);
+    for (path, _) in sources() {
+        if path.ends_with("lib.rs") {
+            let name = path.parent().unwrap().display();
             assert!(members.contains(&format!("\"src/{name}\"")), "{name}");
-            assert!(text.contains("This crate is internal"), "{name}");
         }
     }
 }
 
-/// Only the table names runbooks, and only `runbook.rs` uses the table.
+/// Within a crate, one name is one type, so that the crate can export them all side by side.
+#[test]
+fn no_crate_has_two_types_of_one_name() {
+    let definition = Regex::new(r"(?m)^(?:pub\S* )?(?:struct|enum|trait|type) (\w+)").unwrap();
+    let mut known = BTreeMap::new();
+    for (path, text) in sources() {
+        let package = path.iter().next().unwrap().to_owned();
+        for found in definition.captures_iter(&code(&text)) {
+            let other = known.insert((package.clone(), found[1].to_owned()), path.clone());
+            assert_eq!(other, None, "{} in {}", &found[1], path.display());
+        }
+    }
+}
+
+/// What runbooks share names none of them; only the planner uses their table.
 #[test]
 fn the_machinery_imports_no_runbook() {
     for (path, text) in sources() {
-        let is_in_catalog = path.to_string_lossy().starts_with("runbook/catalog");
-        // The catalog of the model and its source is that of exchanges and users.
-        let code = code(&text).replace("model::catalog::", "");
-        let is_source = path.starts_with("sources");
-        let uses = code
-            .matches(if is_source {
-                "runbook::catalog::"
-            } else {
-                "catalog::"
-            })
-            .count();
-        assert!(
-            is_in_catalog || uses == usize::from(path == Path::new("runbook.rs")),
-            "{}",
-            path.display()
-        );
+        let may_use = ["runbooks/catalog", "runbooks/planner", "runbooks/lib"];
+        if is_in(&path, "runbooks") && !may_use.iter().any(|place| is_in(&path, place)) {
+            assert!(
+                !code(&text).contains("crate::catalog"),
+                "{}",
+                path.display()
+            );
+        }
     }
 }
 
@@ -214,7 +180,7 @@ fn every_pane_is_in_the_table() {
     let all = sources();
     let (_, table) = all
         .iter()
-        .find(|(path, _)| path == Path::new("view/pane.rs"))
+        .find(|(path, _)| path == Path::new("console/panes.rs"))
         .unwrap();
     for (path, _) in all.iter().filter(|(_, text)| text.contains("static PANE:")) {
         let line = format!("&{}::PANE,", path.file_stem().unwrap().display());
@@ -226,11 +192,12 @@ fn every_pane_is_in_the_table() {
 /// reproducible.
 #[test]
 fn the_simulated_world_is_pure() {
+    let pure = ["world", "api", "shell", "scenarios"];
+    let serving = ["api/http", "shell/link", "shell/journals"];
     for (path, text) in sources() {
-        let pure = ["world", "api", "shell", "stats", "scenario"];
-        let is_in = |part| path.to_string_lossy().starts_with(&format!("sim/{part}"));
-        if pure.into_iter().any(is_in) {
-            for word in ["tokio::", "Instant::now", "crate::remote", "crate::config"] {
+        let is_part = |part: &&str| is_in(&path, &format!("simulator/{part}"));
+        if pure.iter().any(is_part) && !serving.iter().any(is_part) {
+            for word in ["tokio::", "Instant::now", "rmqtop_connections"] {
                 assert!(
                     !code(&text).contains(word),
                     "{} uses {word}",
@@ -245,24 +212,21 @@ fn the_simulated_world_is_pure() {
 #[test]
 fn only_the_demo_uses_the_simulator() {
     for (path, text) in sources() {
-        let is_its = module_of(&path) == "sim" || path == Path::new("cli/demo.rs");
+        let is_its = is_in(&path, "simulator") || is_in(&path, "cli/commands/demo");
         assert!(
-            is_its || !code(&text).contains("crate::sim"),
+            is_its || !code(&text).contains("rmqtop_simulator"),
             "{} uses the simulator",
             path.display()
         );
     }
 }
 
+/// The compiler sees to the confirmation; the guard knows which names a plan requires.
 #[test]
-fn only_the_guard_creates_a_permit() {
+fn only_the_guard_asks_for_a_permit() {
     for (path, text) in sources() {
-        if module_of(&path) != "guard" {
-            assert!(
-                !code(&text).contains("Permit {"),
-                "{} makes a Permit",
-                path.display()
-            );
+        if !is_in(&path, "runbooks/guard") {
+            assert!(!code(&text).contains("Permit::grant"), "{}", path.display());
         }
     }
 }
@@ -280,7 +244,7 @@ fn every_argument_of_a_remote_command_is_quoted() {
 #[test]
 fn files_start_with_a_module_comment() {
     let mut faults = Vec::new();
-    for (path, text) in [sources(), files_in("tests")].concat() {
+    for (path, text) in [files_in("src"), files_in("tests")].concat() {
         if !text.starts_with("//! ") {
             faults.push(format!("{}: does not say what it owns", path.display()));
         }
@@ -293,19 +257,28 @@ fn files_start_with_a_module_comment() {
 
 /// The texts with a command that is for no particular cluster: help, explanations, and comments in files.
 const WITHOUT_CLUSTER: [(&str, &str); 13] = [
-    ("cli/runbook_examples.rs", "Example:"),
-    ("blueprint.rs", "writes this part"),
-    ("cli/help.rs", ""),
-    ("runs/closing.rs", "line.split_once"),
-    ("findings/applications.rs", "Read the crash report in"),
-    ("findings/broker/release.rs", "The tests of rmqtop run"),
-    ("findings/flow/unroutable.rs", "shows why a key misses"),
-    ("findings/front/outage.rs", "shows the lines"),
-    ("invocation/argv.rs", "command.starts_with"),
-    ("lint/rules.rs", "after each upgrade, by name"),
-    ("runbook/export.rs", "shows the commands in full"),
-    ("tui/terminal.rs", "work without one"),
-    ("view/modal/form.rs", "rmqtop run …"),
+    ("cli/args/runbook_examples.rs", "Example:"),
+    ("runbooks/templates.rs", "writes this part"),
+    ("cli/args/help.rs", ""),
+    ("runbooks/record/closing.rs", "line.split_once"),
+    (
+        "diagnosis/rules/applications.rs",
+        "Read the crash report in",
+    ),
+    (
+        "diagnosis/rules/broker/release.rs",
+        "The tests of rmqtop run",
+    ),
+    (
+        "diagnosis/rules/flow/unroutable.rs",
+        "shows why a key misses",
+    ),
+    ("diagnosis/rules/front/outage.rs", "shows the lines"),
+    ("commands/shell/argv.rs", "command.starts_with"),
+    ("diagnosis/lint/rules.rs", "after each upgrade, by name"),
+    ("runbooks/documents/export.rs", "shows the commands in full"),
+    ("console/terminal/modes.rs", "work without one"),
+    ("console/dialogs/form/view.rs", "rmqtop run …"),
 ];
 
 /// A literal command would reach the default cluster when it is pasted.
@@ -321,7 +294,7 @@ fn commands_in_advice_are_typed() {
     let mut literal = Vec::new();
     for (path, text) in sources() {
         let name = path.to_string_lossy();
-        if name.contains("tests") || name == "model/aim.rs" {
+        if name.contains("tests") || name == "model/text/aim.rs" {
             continue;
         }
         for line in continuation.replace_all(&code(&text), "").lines() {
@@ -352,7 +325,7 @@ fn runbooks_in_advice_are_values() {
     for (path, text) in sources() {
         let code = code(&text);
         // The first argument of a plan's step is its id.
-        let is_id = |words: &str| words.starts_with(".step") && path.starts_with("runbook");
+        let is_id = |words: &str| words.starts_with(".step") && is_in(&path, "runbooks");
         let sentences = as_text.find_iter(&code).map(|found| found.as_str());
         found.extend(
             sentences

@@ -1,9 +1,7 @@
 //! What the program prints without a cluster: its help, its explanations and its lints. The transcripts are in
 //! `tests/transcripts/`, and `tests/run transcripts` rewrites them.
 
-#[path = "support/transcript.rs"]
-mod transcript;
-
+use rmqtop_testkit::transcript;
 use std::fmt::Write;
 use std::process::{Command, Stdio};
 

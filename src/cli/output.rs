@@ -1,15 +1,21 @@
 //! Owns terminal output: data goes to standard output, messages to standard error, and colour is
 //! used only when enabled.
 
-use super::ColorChoice;
-use super::options::Options;
-use crate::config::Cluster;
-use crate::engine::Engine;
-use crate::findings::Severity;
-use crate::model::aim::Aim;
-use crate::model::escape;
-use crate::view::text::cut_end;
+pub(crate) mod exit_code;
+pub(crate) mod log_file;
+pub(crate) mod messages;
+pub(crate) mod narration;
+pub(crate) mod progress;
+
+use crate::args::ColorChoice;
+use crate::args::options::Options;
 use anstyle::{AnsiColor, Style};
+use rmqtop_connections::Cluster;
+use rmqtop_console::widgets::text::cut_end;
+use rmqtop_diagnosis::Severity;
+use rmqtop_executor::Engine;
+use rmqtop_model::Aim;
+use rmqtop_model::text::{escape, words};
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use std::sync::LazyLock;
@@ -26,7 +32,7 @@ pub struct Out {
 
 impl Out {
     /// Decides once: `NO_COLOR` (set and not empty) and redirected output turn `auto` off.
-    pub(super) fn of(options: &Options) -> Self {
+    pub(crate) fn of(options: &Options) -> Self {
         let colored = match options.common.color {
             ColorChoice::Always => true,
             ColorChoice::Never => false,
@@ -44,7 +50,7 @@ impl Out {
         }
     }
 
-    pub(super) fn aside(&self) -> Self {
+    pub(crate) fn aside(&self) -> Self {
         Self {
             is_aside: true,
             options: self.options.clone(),
@@ -61,13 +67,13 @@ impl Out {
     }
 
     /// The same output, whose commands name this cluster.
-    pub(super) fn about(&self, cluster: &str) -> Self {
+    pub(crate) fn about(&self, cluster: &str) -> Self {
         let mut options = self.options.clone();
         options.common.cluster = Some(cluster.to_owned());
         Self { options, ..*self }
     }
 
-    pub(super) fn aim(&self) -> Aim {
+    pub(crate) fn aim(&self) -> Aim {
         self.options.aim()
     }
 
@@ -77,7 +83,7 @@ impl Out {
     }
 
     /// An engine whose advice names this cluster, and the same configuration.
-    pub(super) fn engine(&self, cluster: &Cluster) -> Engine {
+    pub(crate) fn engine(&self, cluster: &Cluster) -> Engine {
         Engine::aimed(cluster, self.about(&cluster.name).aim())
     }
 
@@ -96,7 +102,7 @@ impl Out {
     }
 
     /// Replaces the terminal's current line, and stays in it.
-    pub(super) fn status(&self, text: &str) -> io::Result<()> {
+    pub(crate) fn status(&self, text: &str) -> io::Result<()> {
         if self.is_aside {
             return Ok(());
         }
@@ -151,7 +157,7 @@ impl Out {
 }
 
 /// Prints a message on standard error, ignoring write failures.
-pub fn say(text: impl Display) {
+pub(crate) fn say(text: impl Display) {
     drop(writeln!(
         io::stderr().lock(),
         "{}",
@@ -160,30 +166,30 @@ pub fn say(text: impl Display) {
 }
 
 /// Prints a progress message if standard error is a terminal.
-pub fn progress(text: impl Display) {
+pub(crate) fn progress(text: impl Display) {
     if io::stderr().is_terminal() {
         say(text);
     }
 }
 
 /// Prints that `cluster` is being queried, if standard error is a terminal.
-pub fn announce(cluster: &Cluster) {
+pub(crate) fn announce(cluster: &Cluster) {
     let hosts = cluster.inventory.hosts.len();
     progress(format_args!(
         "looking at {} of {} …",
-        crate::model::words::count(hosts, "host"),
+        words::count(hosts, "host"),
         cluster.name
     ));
 }
 
 /// Prefixes an error with `failed to`; its text must complete that phrase.
-pub fn failed(error: impl std::error::Error) -> anyhow::Error {
+pub(crate) fn failed(error: impl std::error::Error) -> anyhow::Error {
     let error = anyhow::anyhow!("{error}");
     anyhow::anyhow!("failed to {}", chain(&error))
 }
 
 /// An error with its causes, each only once: the text of some errors already includes their cause.
-pub fn chain(error: &anyhow::Error) -> String {
+pub(crate) fn chain(error: &anyhow::Error) -> String {
     error.chain().fold(String::new(), |words, cause| {
         let cause = cause.to_string();
         match (words.is_empty(), words.contains(&cause)) {

@@ -1,66 +1,43 @@
 //! Owns the findings: descriptions of what is wrong. There is one check per file; each finding has
 //! an id, a severity, a subject, a title, evidence, ranked causes and the runbook that fixes it.
-//! Pure functions over the model. They work on typed drafts; the released `Finding` is made last.
+//! Pure functions over the model. They work on typed drafts; the released `FindingJson` is made last.
 
-pub mod accepted;
+pub(crate) mod accepted;
 mod age;
-mod applications;
-mod broker;
-mod cause;
-mod certificate;
-pub mod claims;
-mod client_remedy;
-pub mod criticals;
-mod damage;
-pub mod draft;
-pub mod expected;
-mod flow;
+pub(crate) mod claims;
+pub(crate) mod criticals;
+pub(crate) mod draft;
+mod expected;
 mod fold;
 pub mod follow_up;
-mod footprints;
-mod front;
-mod hidden;
-mod holder;
 mod impact;
-pub mod just_before;
-mod links;
-mod migration;
 pub mod needs;
-mod next;
-mod queue;
 mod released;
-mod remedy;
-mod replicas;
-mod returning;
-mod rule;
-pub mod runs;
-pub mod seen;
-mod source;
-mod stall;
-mod stranded;
-mod symptoms;
-mod threshold;
-mod unread;
-pub mod what_if;
+pub(crate) mod seen;
 
 pub use age::Age;
 pub(crate) use age::is_out_of_sight;
-pub use applications::id_for_error;
-pub use flow::coverage::growing_backlog;
-pub use flow::coverage::traffic;
-pub use flow::coverage::unseen;
-pub use flow::drain::explain as explain_undrained;
-pub(crate) use queue::queue_group;
-pub use released::{Cause, Finding, Root};
-pub use remedy::Remedy;
-pub use source::unanswered;
-pub use symptoms::vanishing::describe as describe_deficit;
+pub use released::{CauseJson, FindingJson, RootJson};
 
-use crate::model::Model;
-use crate::model::moment::Moment;
-use crate::model::node::NodeState;
-use crate::model::observation::SourceKind;
-use draft::Draft;
+use crate::causes::just_before;
+use crate::remedies::next;
+use crate::rules::broker::admission::{denials, out_of_descriptors};
+use crate::rules::broker::{
+    alarm, logins, member, near_limits, partition, release, renamed, restart, slow, statistics,
+    unbuilt, vhost,
+};
+use crate::rules::flow::{backlog, consumers, coverage, drain, links, unroutable};
+use crate::rules::front::{
+    balancer, canary, clients, missing_server, outage, server, side_proxies, strain, vip,
+    vrrp_advert,
+};
+use crate::rules::queues::{availability, damage, migration, replicas, stranded};
+use crate::rules::sources::{hidden, silent, unread};
+use crate::rules::symptoms::{self, lagging, ports, reconnects, repeats, stopped, vanishing};
+use crate::rules::{Definition, Trait, applications, returning, runs, threshold};
+use draft::Finding;
+use rmqtop_history::Chronicle;
+use rmqtop_model::{Model, Moment, NodeState, SourceKind};
 use seen::Seen;
 use serde::{Deserialize, Serialize};
 
@@ -84,10 +61,10 @@ pub enum Severity {
 /// A function that searches the model for findings, together with their explanations.
 #[derive(Debug, Clone, Copy)]
 pub struct Check {
-    look: fn(&Model, Moment) -> Vec<Draft>,
+    pub(crate) look: fn(&Model, Moment) -> Vec<Finding>,
     /// The sources that its evidence comes from.
-    reads: &'static [SourceKind],
-    rules: &'static [rule::Definition],
+    pub(crate) reads: &'static [SourceKind],
+    pub(crate) rules: &'static [Definition],
     /// What it can find.
     pub finds: &'static [Explanation],
 }
@@ -111,7 +88,7 @@ pub struct Explanation {
 }
 
 impl Check {
-    fn findings(&self, model: &Model, now: Moment) -> Vec<Draft> {
+    pub(crate) fn findings(&self, model: &Model, now: Moment) -> Vec<Finding> {
         let mut found = (self.look)(model, now);
         for finding in &mut found {
             finding.evidence_ages = age::of(model, self.reads, now);
@@ -125,61 +102,61 @@ impl Check {
                 finding.causes.clear();
             }
         }
-        found.into_iter().map(Draft::says_each_once).collect()
+        found.into_iter().map(Finding::says_each_once).collect()
     }
 }
 
 /// Every check. Append new ones.
 pub(crate) static ALL_CHECKS: &[Check] = &[
-    broker::member::CHECK,
-    broker::release::CHECK,
-    broker::statistics::CHECK,
-    broker::near_limits::CHECK,
-    broker::alarm::CHECK,
-    broker::partition::CHECK,
-    front::vip::CHECK,
-    front::vrrp_advert::CHECK,
-    front::balancer::CHECK,
-    front::server::CHECK,
-    front::canary::CHECK,
-    front::missing_server::CHECK,
+    member::CHECK,
+    release::CHECK,
+    statistics::CHECK,
+    near_limits::CHECK,
+    alarm::CHECK,
+    partition::CHECK,
+    vip::CHECK,
+    vrrp_advert::CHECK,
+    balancer::CHECK,
+    server::CHECK,
+    canary::CHECK,
+    missing_server::CHECK,
     unread::CHECK,
-    queue::CHECK,
-    broker::vhost::CHECK,
-    front::clients::CHECK,
-    broker::logins::CHECK,
+    availability::CHECK,
+    vhost::CHECK,
+    clients::CHECK,
+    logins::CHECK,
     threshold::CHECK,
-    source::CHECK,
+    silent::CHECK,
     replicas::CHECK,
-    flow::unroutable::CHECK,
-    flow::backlog::CHECK,
-    flow::links::CHECK,
-    flow::clients::CHECK,
-    flow::coverage::CHECK,
-    front::outage::CHECK,
-    front::strain::CHECK,
-    broker::restart::CHECK,
-    broker::renamed::CHECK,
+    unroutable::CHECK,
+    backlog::CHECK,
+    links::CHECK,
+    crate::rules::flow::clients::CHECK,
+    coverage::CHECK,
+    outage::CHECK,
+    strain::CHECK,
+    restart::CHECK,
+    renamed::CHECK,
     hidden::CHECK,
     damage::CHECK,
-    broker::admission::denials::CHECK,
-    broker::admission::out_of_descriptors::CHECK,
-    broker::admission::unread::CHECK,
+    denials::CHECK,
+    out_of_descriptors::CHECK,
+    crate::rules::broker::admission::unread::CHECK,
     stranded::CHECK,
     migration::CHECK,
     applications::CHECK,
-    flow::drain::CHECK,
-    front::side_proxies::CHECK,
-    broker::slow::CHECK,
-    symptoms::vanishing::CHECK,
-    symptoms::stopped::CHECK,
-    symptoms::repeats::CHECK,
-    symptoms::ports::CHECK,
-    symptoms::lagging::CHECK,
+    drain::CHECK,
+    side_proxies::CHECK,
+    slow::CHECK,
+    vanishing::CHECK,
+    stopped::CHECK,
+    repeats::CHECK,
+    ports::CHECK,
+    lagging::CHECK,
     runs::CHECK,
-    broker::unbuilt::CHECK,
-    flow::consumers::CHECK,
-    symptoms::reconnects::CHECK,
+    unbuilt::CHECK,
+    consumers::CHECK,
+    reconnects::CHECK,
     returning::CHECK,
 ];
 
@@ -195,40 +172,47 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 
 /// Every finding of the model at this moment: worst first, each with its consequences directly
 /// below.
-pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
+pub fn all(model: &Model, now: Moment) -> Vec<FindingJson> {
     release(&drafts(model, now))
 }
 
-pub fn release(drafts: &[Draft]) -> Vec<Finding> {
-    drafts.iter().map(Draft::release).collect()
+pub fn release(drafts: &[Finding]) -> Vec<FindingJson> {
+    drafts.iter().map(Finding::release).collect()
 }
 
 /// The findings of `all`, before they are put into words.
-pub fn drafts(model: &Model, now: Moment) -> Vec<Draft> {
-    drafts_of(model, None, now, |_| true)
+pub fn drafts(model: &Model, now: Moment) -> Vec<Finding> {
+    drafts_of(model, None, None, now, |_| true)
 }
 
 /// What the detectors find without the rules that explain it.
-pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Draft> {
-    drafts_of(model, None, now, |check| {
+pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Finding> {
+    drafts_of(model, None, None, now, |check| {
         check
             .rules
             .iter()
-            .any(|known| known.rule.has(draft::Trait::Symptom))
+            .any(|known| known.rule.has(Trait::Symptom))
     })
 }
 
 /// Like `drafts`, with what earlier looks have seen: since when each finding is there, and which keep returning.
-pub fn review(model: &Model, seen: &mut Seen, now: Moment) -> Vec<Draft> {
-    drafts_of(model, Some(seen), now, |_| true)
+/// `chronicle` tells what happened before the first look.
+pub fn review(
+    model: &Model,
+    seen: &mut Seen,
+    chronicle: Option<&Chronicle>,
+    now: Moment,
+) -> Vec<Finding> {
+    drafts_of(model, Some(seen), chronicle, now, |_| true)
 }
 
 fn drafts_of(
     model: &Model,
     mut seen: Option<&mut Seen>,
+    chronicle: Option<&Chronicle>,
     now: Moment,
     is_on: fn(&&Check) -> bool,
-) -> Vec<Draft> {
+) -> Vec<Finding> {
     model.remembering(|| {
         let checks = ALL_CHECKS.iter().filter(is_on);
         let mut found = checks
@@ -240,7 +224,7 @@ fn drafts_of(
             seen.recall(&mut found, now.wall);
         }
         let mut found = runs::explain(model, found, now);
-        links::link(model, &mut found, now);
+        crate::causes::links::link(model, &mut found, now);
         symptoms::merge_loose(model, &mut found);
         let mut findings = fold::fold(model, found, now);
         impact::add(model, &mut findings, now);
@@ -250,13 +234,13 @@ fn drafts_of(
         if let Some(seen) = seen {
             seen.record(&mut findings, now.wall);
         }
-        just_before::add(model, &mut findings, now);
+        just_before::add(model, chronicle, &mut findings, now);
         findings
     })
 }
 
 /// The worst severity, if anything was found.
-pub fn worst(findings: &[Finding]) -> Option<Severity> {
+pub fn worst(findings: &[FindingJson]) -> Option<Severity> {
     findings
         .iter()
         .filter(|finding| finding.counts())
@@ -265,7 +249,7 @@ pub fn worst(findings: &[Finding]) -> Option<Severity> {
 }
 
 /// If no member's state is known, it is unknown whether anything is wrong with the cluster.
-fn is_blind(model: &Model, now: Moment) -> bool {
+pub(crate) fn is_blind(model: &Model, now: Moment) -> bool {
     let mut nodes = model.nodes(now).into_iter();
     nodes.all(|node| node.state == NodeState::Unknown)
 }

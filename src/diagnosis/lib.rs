@@ -1,16 +1,26 @@
 //! Says what is wrong, and why. All of it is pure.
 //!
-//! - `findings`: faults of the running cluster, with their causes and remedies.
-//! - `lint`: mistakes in configuration files.
-//! - `timeline`: what has changed while rmqtop watched.
-//!
-//! It may use `core`, and `planning` to name the runbook that helps.
-//!
-//! This crate is internal, and promises nothing. Depend on `rmqtop` instead.
+//! `rules` has the checks that find faults, and `findings` runs them. `causes` and `remedies` complete what they find.
+//! `lint` judges configuration files, and `timeline` compares two looks at the cluster.
 
+mod causes;
 pub mod findings;
 pub mod lint;
+mod remedies;
+pub mod rules;
 pub mod timeline;
+pub mod what_if;
 
-use rmqtop_core::{input, invocation, model, syntax};
-use rmqtop_planning::{action, advice, runbook};
+pub use causes::cause::{Evidence, NextStep, Why};
+pub use findings::criticals::{Alert, Criticals, Edge};
+pub use findings::draft::Finding;
+pub use findings::seen::{Seen, SeenFinding};
+pub use findings::{FindingJson, Severity};
+pub use lint::cluster::Linted;
+pub use lint::rules::LintRule;
+pub use lint::{Defect, DefectPlace, Kind, Source};
+pub use remedies::remedy::Remedy;
+pub use rules::runs::RunClues;
+pub use rules::{Rule, Trait};
+pub use timeline::{Change, Differences, PolicyKind, VipState};
+pub use what_if::Effect;

@@ -28,10 +28,9 @@ mod vrrp;
 pub use redaction::shown;
 
 use crate::findings::Severity;
-use crate::model::broker::MetadataStore;
-use crate::model::collections::Ordered;
 use document::Document;
-use rules::Rule;
+use rmqtop_model::{MetadataStore, Ordered};
+use rules::LintRule;
 use setup::Setup;
 use std::ops::Range;
 
@@ -81,7 +80,7 @@ pub enum Kind {
 
 /// Facts about a cluster that are not in its files.
 #[derive(Debug, Clone, Default)]
-struct Known {
+struct ClusterFacts {
     /// Its metadata store.
     store: Option<MetadataStore>,
     /// The members' hosts, each with the name that the other members use for it.
@@ -92,7 +91,7 @@ struct Known {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Defect {
     /// The rule that found it.
-    pub rule: &'static Rule,
+    pub rule: &'static LintRule,
     /// The file name, or the host or cluster name if the defect is not in a file.
     pub file: String,
     /// The line number, from 1; 0 if the defect is not in a file.
@@ -113,12 +112,12 @@ pub struct Acceptance {
     /// The reason that was given.
     pub reason: String,
     /// Where it was given.
-    pub place: Place,
+    pub place: DefectPlace,
 }
 
 /// Where a defect is accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum DefectPlace {
     /// In a comment of the file.
     File,
     /// In the configuration of rmqtop.
@@ -140,7 +139,7 @@ impl Source {
 
 impl Defect {
     /// A defect that is not tied to a file; `of` names the host or the cluster.
-    fn without_file(rule: &'static Rule, of: &str, words: impl Into<String>) -> Self {
+    fn without_file(rule: &'static LintRule, of: &str, words: impl Into<String>) -> Self {
         Self {
             rule,
             file: of.to_owned(),
@@ -204,10 +203,10 @@ fn of<'a>(sources: &'a [Document], kinds: &[Kind], wanted: Kind) -> Vec<&'a Docu
 
 /// All defects, by file and then by line. The files may come from several hosts.
 pub fn all(sources: &[Source]) -> Vec<Defect> {
-    judged(&Document::all(sources), &Known::default())
+    judged(&Document::all(sources), &ClusterFacts::default())
 }
 
-fn judged(sources: &[Document], known: &Known) -> Vec<Defect> {
+fn judged(sources: &[Document], known: &ClusterFacts) -> Vec<Defect> {
     let kinds = kinds_of(sources);
     let of = |kind| of(sources, &kinds, kind);
     let (proxies, configs) = (of(Kind::Haproxy), of(Kind::Keepalived));
@@ -259,6 +258,6 @@ fn accepted(source: &Document, defect: &Defect) -> Option<Acceptance> {
             .then(|| reason.trim().to_owned())
     })?;
     let is_minor = defect.rule.severity < Severity::Critical && !reason.is_empty();
-    let place = Place::File;
+    let place = DefectPlace::File;
     is_minor.then_some(Acceptance { reason, place })
 }

@@ -7,22 +7,14 @@ mod queues;
 
 pub use policies::PolicyKind;
 
-use crate::findings::{Finding, Severity, is_out_of_sight};
-use crate::model::Model;
-use crate::model::collections::IntoTree;
-use crate::model::haproxy_stats::ServerStatus;
-use crate::model::moment::Moment;
-use crate::model::name::{HostName, NodeName, VhostName};
-use crate::model::node::NodeState;
-use crate::model::observation::{FailureKind, SourceId, SourceKey, SourceKind};
-use crate::model::policy::PolicyName;
-use crate::model::subject::Subject;
-use crate::model::text::Shown;
-use crate::model::vip::VipVerdict;
-use crate::model::vip::moves::VipMoves;
+use crate::findings::{FindingJson, Severity, is_out_of_sight};
 use policies::Policies;
 use queue_groups::QueueGroups;
 use queues::Leaders;
+use rmqtop_model::{
+    FailureKind, HostName, IntoTree, Model, Moment, NodeName, NodeState, PolicyName, ServerStatus,
+    Shown, SourceId, SourceKey, SourceKind, Subject, VhostName, VipMoves, VipVerdict,
+};
 use serde::{Serialize, Serializer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -120,12 +112,12 @@ pub enum Change {
     /// A finding opened.
     FindingOpened {
         /// The finding.
-        finding: Finding,
+        finding: FindingJson,
     },
     /// The finding cleared, or it goes on with another severity or subject; in that case it also opens again.
     FindingClosed {
         /// The finding.
-        finding: Finding,
+        finding: FindingJson,
         /// Its new severity, if it continues.
         #[serde(skip)]
         now: Option<Severity>,
@@ -165,14 +157,14 @@ pub struct Differences {
     policies: Policies,
     operator_policies: Policies,
     connections: Option<u64>,
-    findings: BTreeMap<FindingKey, Finding>,
+    findings: BTreeMap<FindingKey, FindingJson>,
     queue_groups: QueueGroups,
 }
 
 impl Differences {
     /// The changes since the last call, including those caused by age alone; VIP changes come
     /// first.
-    pub fn look(&mut self, model: &Model, findings: &[Finding], now: Moment) -> Vec<Change> {
+    pub fn look(&mut self, model: &Model, findings: &[FindingJson], now: Moment) -> Vec<Change> {
         let mut found = Vec::new();
         self.look_at_vips(model, now, &mut found);
         self.look_at_nodes(model, now, &mut found);
@@ -321,16 +313,16 @@ impl Differences {
     fn look_at_findings(
         &mut self,
         model: &Model,
-        findings: &[Finding],
+        findings: &[FindingJson],
         now: Moment,
         found: &mut Vec<Change>,
     ) {
         let lost = self.lost_sources(model, now);
-        let key = |finding: &Finding| {
+        let key = |finding: &FindingJson| {
             let id = finding.id.clone();
             (id, finding.subject.clone(), finding.severity)
         };
-        let open: BTreeMap<FindingKey, Finding> =
+        let open: BTreeMap<FindingKey, FindingJson> =
             findings.iter().map(|it| (key(it), it.clone())).into_map();
         for (key, finding) in &self.findings {
             if !open.contains_key(key) {
@@ -389,7 +381,7 @@ impl Change {
     }
 
     /// The finding that opened or closed, if any.
-    pub fn finding(&self) -> Option<&Finding> {
+    pub fn finding(&self) -> Option<&FindingJson> {
         if let Self::FindingOpened { finding } | Self::FindingClosed { finding, .. } = self {
             Some(finding)
         } else {

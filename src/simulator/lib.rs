@@ -1,13 +1,21 @@
-//! The simulated cluster of `rmqtop demo` and the fast tests.
+//! The simulated cluster of `rmqtop demo` and the fast tests. The rest of rmqtop cannot tell it from a real one.
 //!
-//! `sim` answers HTTP and commands like a real cluster, so that nothing above it can tell the difference.
-//!
-//! It may use `core`, `io`, and of `planning` only the permit.
-//!
-//! This crate is internal, and promises nothing. Depend on `rmqtop` instead.
+//! `world` is the article's cluster as a state machine. `api` serves it on loopback, and `shell` answers commands in
+//! process.
 
-pub mod sim;
+mod api;
+mod clients;
+mod faults;
+mod message_files;
+mod scenarios;
+mod shell;
+mod stage;
+pub mod world;
 
-use rmqtop_core::{invocation, model};
-use rmqtop_io::{config, remote};
-use rmqtop_planning::guard;
+pub use faults::{Answered, Failure, Fault};
+pub use scenarios::Scenario;
+pub use shell::journals::Journals;
+pub use stage::{Simulation, Stage};
+pub use world::{
+    Air, CheckScript, Event, Kind, Lifetime, Queue, Release, Seats, Size, StartTrouble, Unit, World,
+};

@@ -2,18 +2,17 @@
 //! `ADVICE_PAIRS` is the number of seeded pairs for each release, or `all`; `ADVICE_SEED` picks others.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::execute;
 use clap::Parser;
 use futures_util::{StreamExt, stream};
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::cli::{Cli, Command};
-use rmqtop::clock;
-use rmqtop::findings::{self, Finding, Severity};
-use rmqtop::runs::event::{RunEventKind, RunOutcome};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Air, Event, MEMORY_LIMIT, Release, Script, StartTrouble, Unit, World};
+use rmqtop_cli::commands::status::look;
+use rmqtop_cli::{Cli, Command, Demo};
+use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_model::clock;
+use rmqtop_runbooks::{RunEventKind, RunOutcome};
+use rmqtop_simulator::world::MEMORY_LIMIT;
+use rmqtop_simulator::{Air, CheckScript, Event, Release, Scenario, StartTrouble, Unit, World};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -46,7 +45,7 @@ fn faults() -> Vec<Fault> {
         Event::ServiceStops(2),
         Event::ServiceStarts(2),
     ];
-    let mended = Event::Scripts(Script::Works, 0);
+    let mended = Event::Scripts(CheckScript::Works, 0);
     vec![
         // Only what runs can hang, so this comes first.
         plain(Event::BrokerHangs(1)),
@@ -84,7 +83,11 @@ fn faults() -> Vec<Fault> {
             "protocol 112",
             Event::Air(Air::Clear),
         ),
-        manual(&[Event::Scripts(Script::Broken, 0)], "check script", mended),
+        manual(
+            &[Event::Scripts(CheckScript::Broken, 0)],
+            "check script",
+            mended,
+        ),
     ]
 }
 
@@ -147,7 +150,7 @@ impl Operator {
     /// One round; an error is a dead end.
     async fn follows_first_finding(&mut self) -> Result<(), String> {
         let all = findings::all(&look(&self.demo.engine()).await, clock::now());
-        let counts = |it: &&Finding| it.counts() && it.severity > Severity::Info;
+        let counts = |it: &&FindingJson| it.counts() && it.severity > Severity::Info;
         let first = all.iter().find(counts).ok_or("nothing is found")?;
         let causes = first.causes.join("\n");
         self.log

@@ -1,18 +1,13 @@
 //! A plan knows what a member's start applies again, and its last step compares the alarms and the policies.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{all_well, confirmation, done, node};
-use rmqtop::action::{Action, RestartManner};
-use rmqtop::cli::demo::Demo;
-use rmqtop::guard::{Mode, needs};
-use rmqtop::model::name::VhostName;
-use rmqtop::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
-use rmqtop::runbook::loss::Consent;
-use rmqtop::runbook::plan::{Plan, Verdict};
-use rmqtop::runs::event::RunOutcome;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release};
+use rmqtop_cli::Demo;
+use rmqtop_model::{ApplyTo, Definition, Mode, PolicyName, PolicyRule, VhostName};
+use rmqtop_runbooks::guard::needs;
+use rmqtop_runbooks::{Action, Consent, Plan, RestartManner, RunOutcome, Verdict};
+use rmqtop_simulator::{Event, Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use serde_json::{Value, json};
 
 const CHECK: &str = "P160";

@@ -1,16 +1,13 @@
 //! Connections and channels of the embedded cluster, as the real sources read them.
 
 use crate::begin;
-use rmqtop::clock;
-use rmqtop::model::Model;
-use rmqtop::model::connections::Route;
-use rmqtop::model::name::{QueueName, VhostName};
-use rmqtop::model::observation::{FailureKind, Observation, SourceFailure, SourceKind};
-use rmqtop::model::queue::report::Binding;
-use rmqtop::model::reading::Reading;
-use rmqtop::model::subject::Subject;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_cli::{Cli, Command};
+use rmqtop_console::panes;
+use rmqtop_model::{
+    Binding, FailureKind, Mode, Model, Observation, QueueName, Reading, Route, SourceFailure,
+    SourceKind, Subject, VhostName, clock,
+};
+use rmqtop_simulator::{Release, Scenario};
 use rstest::rstest;
 use tokio::sync::mpsc::{self, Receiver};
 
@@ -155,9 +152,7 @@ async fn the_site_has_rates_that_add_up_and_survives_maintenance() {
         "join rabbit-node3",
     ] {
         let words = ["rmqtop", "run"].into_iter().chain(line.split(' '));
-        let Some(rmqtop::cli::Command::Run(args)) =
-            <rmqtop::cli::Cli as clap::Parser>::parse_from(words).command
-        else {
+        let Some(Command::Run(args)) = <Cli as clap::Parser>::parse_from(words).command else {
             panic!("another command");
         };
         crate::runs::done(
@@ -170,17 +165,17 @@ async fn the_site_has_rates_that_add_up_and_survives_maintenance() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_application_that_polls_leads_the_usage() {
-    use rmqtop::app::{App, Setup, msg::Msg};
+    use rmqtop_console::{App, Msg, Setup};
     let demo = begin(Scenario::CpuHog, Release::R43).await;
     let engine = demo.engine();
-    let panes = rmqtop::view::pane::panes();
+    let panes = panes::panes();
     let usage = *panes
         .all
         .iter()
         .find(|pane| pane.name() == "usage")
         .unwrap();
     let mut app = App::new(
-        Setup::new("demo", rmqtop::guard::Mode::Operate),
+        Setup::new("demo", Mode::Operate),
         engine.cluster.inventory.clone(),
         panes,
     );

@@ -1,15 +1,11 @@
 //! The runbooks for virtual hosts, links, limits and saved definitions, and the charts' first samples.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{again, done};
-use rmqtop::action::Action;
-use rmqtop::model::history::History;
-use rmqtop::model::name::VhostName;
-use rmqtop::model::observation::SourceKind;
-use rmqtop::runbook::plan::Step;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_model::{MetricsHistory, SourceKind, VhostName, clock};
+use rmqtop_runbooks::{Action, Step};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -100,7 +96,7 @@ async fn the_first_answers_fill_a_whole_chart() {
         .engine()
         .survey(|kind| matches!(kind, SourceKind::Management | SourceKind::Flow))
         .await;
-    let (mut history, now) = (History::default(), rmqtop::clock::now());
+    let (mut history, now) = (MetricsHistory::default(), clock::now());
     history.look(&model, 0, now);
     let oldest = history
         .samples()

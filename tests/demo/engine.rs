@@ -2,22 +2,15 @@
 //! it, and resuming it after its process was killed.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{confirmation, node};
-use rmqtop::action::Action;
-use rmqtop::engine::Engine;
-use rmqtop::engine::prepare::StartError;
-use rmqtop::engine::run::RunHandle;
-use rmqtop::executor::journal;
-use rmqtop::executor::lock::{ClusterLock, Holder};
-use rmqtop::executor::state::{StateDir, StatePlace};
-use rmqtop::guard::{Confirmation, Denied, Execute, Mode, ReadOnly};
-use rmqtop::model::name::{HostName, RunId};
-use rmqtop::runbook::plan::Plan;
-use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome};
-use rmqtop::runs::record::{RunNews, Writer};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_commands::{Confirmation, Denied, Execute};
+use rmqtop_executor::{
+    ClusterLock, Engine, Holder, RunHandle, StartError, StateDir, StatePlace, journal,
+};
+use rmqtop_model::{HostName, Mode, Pace, ReadOnly, RunId, clock};
+use rmqtop_runbooks::{Action, Plan, RunEvent, RunEventKind, RunNews, RunOutcome, Writer};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use tokio::runtime::Builder;
 use tokio::sync::mpsc::Receiver;
 
@@ -88,7 +81,7 @@ async fn a_run_does_not_start_while_another_holds_the_cluster_lock() {
         who: "anna@ops1".to_owned(),
         what: "rebalance".to_owned(),
         run: RunId("20261122-140231-7f3a".to_owned()),
-        since: rmqtop::clock::now().wall,
+        since: clock::now().wall,
         pid: std::process::id(),
     };
     let state = engine.state.open().unwrap();
@@ -128,7 +121,7 @@ async fn followed(mut news: Receiver<RunNews>, run: &RunId) -> Vec<RunEvent> {
 async fn every_follower_of_a_run_gets_the_events_of_its_journal() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
-    let (_, pace) = tokio::sync::watch::channel(rmqtop::model::source::Pace::Running);
+    let (_, pace) = tokio::sync::watch::channel(Pace::Running);
     let (first, second) = (engine.follow(pace.clone()), engine.follow(pace));
     let mut handle = started(&engine, &restart(&engine).await);
     let run = handle.record.run.clone();

@@ -1,13 +1,12 @@
 //! Messages and definitions go into real files and come back.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::done;
-use rmqtop::action::{Action, Selection};
-use rmqtop::cli::demo::Demo;
-use rmqtop::model::name::{QueueName, VhostName};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_cli::Demo;
+use rmqtop_model::{QueueName, VhostName};
+use rmqtop_runbooks::{Action, Selection};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;

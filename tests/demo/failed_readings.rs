@@ -10,18 +10,13 @@ mod runs;
 mod table;
 
 use futures_util::FutureExt;
-use rmqtop::action::{Harm, Runbook};
-use rmqtop::cli::demo::Demo;
-use rmqtop::engine::Engine;
-use rmqtop::guard;
-use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::loss::Consent;
-use rmqtop::runbook::plan::Verdict;
-use rmqtop::runbook::refusal::Refusal;
-use rmqtop::runbook::side_effects::is_refused_for_loss;
-use rmqtop::runbook::summary::Topic;
-use rmqtop::runs::offer::PlanOffer;
-use rmqtop::sim::faults::{Answered, Failure, Fault};
+use rmqtop_cli::Demo;
+use rmqtop_executor::Engine;
+use rmqtop_runbooks::effects::side_effects::is_refused_for_loss;
+use rmqtop_runbooks::{
+    Attestation, Consent, Harm, PlanOffer, Refusal, Runbook, Topic, Verdict, guard,
+};
+use rmqtop_simulator::{Answered, Failure, Fault};
 use rstest::rstest;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,22 +1,17 @@
 //! Runs that are stopped half-way, what a colleague then sees, and the ways back.
 
-use crate::planning::Planning;
 use crate::routes::typed;
 use crate::runs::{confirmation, done, run, until, well_once_mirrors_catch_up};
 use crate::{begin, roots};
 use futures_util::{StreamExt, stream};
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::engine::Engine;
-use rmqtop::engine::run::RunHandle;
-use rmqtop::executor::state::{StateDir, StatePlace};
-use rmqtop::guard::Mode;
-use rmqtop::model::Model;
-use rmqtop::model::name::RunId;
-use rmqtop::runs::event::{RunEventKind, RunOutcome};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
-use rmqtop::{clock, findings};
+use rmqtop_cli::Demo;
+use rmqtop_cli::commands::status::look;
+use rmqtop_diagnosis::findings;
+use rmqtop_executor::{Engine, RunHandle, StateDir, StatePlace};
+use rmqtop_model::{Mode, Model, RunId, clock};
+use rmqtop_runbooks::{RunEventKind, RunOutcome};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 
 /// Asks for a stop as `step` begins, and asserts that only starts follow. `None` if that was too late to stop it.

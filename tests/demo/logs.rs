@@ -1,11 +1,8 @@
 //! The logs of the embedded cluster, as the real source reads them.
 
 use crate::begin;
-use rmqtop::model::Model;
-use rmqtop::model::log::{Level, LogRow, Program};
-use rmqtop::model::observation::SourceKind;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release};
+use rmqtop_model::{Level, LogRow, Model, Program, SourceKind};
+use rmqtop_simulator::{Event, Release, Scenario, World};
 use rstest::rstest;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -35,7 +32,7 @@ async fn each_event_is_logged_once_by_every_program_that_saw_it(
         }
         if model.logs.pages.len() == 3 && !has_stopped {
             has_stopped = true;
-            let stop = |world: &mut rmqtop::sim::world::World| world.happen(&Event::AppStops(2));
+            let stop = |world: &mut World| world.happen(&Event::AppStops(2));
             demo.simulation.stage.with(stop);
         }
     }

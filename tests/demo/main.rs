@@ -12,9 +12,6 @@ mod interruptions;
 mod logs;
 mod messages;
 mod plan_transcripts;
-#[cfg(test)]
-#[path = "../support/planning.rs"]
-mod planning;
 mod ports;
 mod recording;
 mod recovery;
@@ -29,22 +26,15 @@ mod scenarios;
 mod shapes;
 mod starts;
 mod story;
-#[path = "../support/transcript.rs"]
-mod transcript;
 mod upgrade;
 mod via_ssh;
 
-use crate::planning::Planning;
-use rmqtop::action::Action;
-use rmqtop::cli::demo::{Demo, DemoArgs};
-use rmqtop::clock;
-use rmqtop::findings::{self, Finding, Severity};
-use rmqtop::model::Model;
-use rmqtop::runbook::loss::Consent;
-use rmqtop::runbook::plan::{Plan, Verdict};
-use rmqtop::runbook::refusal::Refusal;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_cli::{Demo, DemoArgs};
+use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_model::{Model, clock};
+use rmqtop_runbooks::{Action, Consent, Plan, Refusal, Verdict};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 
 /// Starts a scenario with its work queues alone.
 pub(crate) async fn begin(scenario: Scenario, release: Release) -> Demo {
@@ -82,8 +72,9 @@ pub(crate) async fn planned(demo: &Demo, action: &Action) -> Result<Plan, Refusa
 /// The root-cause findings above info level, each with its subject.
 pub(crate) fn roots(model: &Model) -> Vec<(String, String)> {
     let all = findings::all(model, clock::now());
-    let counts =
-        |finding: &&Finding| finding.consequence_of.is_none() && finding.severity != Severity::Info;
+    let counts = |finding: &&FindingJson| {
+        finding.consequence_of.is_none() && finding.severity != Severity::Info
+    };
     let roots = all.iter().filter(counts);
     roots
         .map(|finding| {

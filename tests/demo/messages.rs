@@ -1,15 +1,12 @@
 //! What a move, a replay and a migration do by default, and which of their plans name a risk to messages.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::routes::typed;
 use crate::runs::done;
-use rmqtop::invocation::messages::{Destination, MessageMove};
-use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::plan::Verdict;
-use rmqtop::runbook::summary::Topic;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_commands::{Destination, MessageMove};
+use rmqtop_runbooks::{Attestation, Topic, Verdict};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use serde_json::json;
 

@@ -3,12 +3,10 @@
 use crate::routes::typed;
 use futures_util::{StreamExt, stream};
 use regex::Regex;
-use rmqtop::action::Runbook;
-use rmqtop::engine::Engine;
-use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::plan::{Plan, Preflight, Verdict};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_executor::Engine;
+use rmqtop_runbooks::{Attestation, Plan, Preflight, Runbook, Verdict};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::transcript;
 use rstest::rstest;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -145,6 +143,6 @@ async fn plans(#[values(0, 1, 2)] shard: usize) {
         for (answer, names) in groups {
             write!(text, "\n== {}\n{answer}", names.join(", ")).unwrap();
         }
-        crate::transcript::compare(&format!("plan-{}", line.split(' ').next().unwrap()), &text);
+        transcript::compare(&format!("plan-{}", line.split(' ').next().unwrap()), &text);
     }
 }

@@ -1,23 +1,19 @@
 //! Runs greet the ports that clients use, before and after they change members or the clients' path.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::routes::typed;
 use crate::runs::{confirmation, node};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use rmqtop::cli::demo::Demo;
-use rmqtop::engine::Engine;
-use rmqtop::engine::run::RunHandle;
-use rmqtop::guard::Mode;
-use rmqtop::model::ports::{
-    ClientPort, ClientProtocol, GreetingFault, Offer, PortOwner, PortReply, Vantage,
+use rmqtop_cli::Demo;
+use rmqtop_connections::{Answered, Knock, OverNetwork};
+use rmqtop_executor::{Engine, RunHandle};
+use rmqtop_model::{
+    ClientPort, ClientProtocol, GreetingFault, Mode, Offer, PortOwner, PortReply, Vantage,
 };
-use rmqtop::remote::knock::{Answered, Knock, OverNetwork};
-use rmqtop::runbook::plan::{Plan, Step, Verdict};
-use rmqtop::runs::event::{RunEventKind, RunOutcome};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_runbooks::{Plan, RunEventKind, RunOutcome, Step, Verdict};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};

@@ -3,15 +3,11 @@
 //! draws the recording. Set `RMQTOP_RECORD=1` to regenerate it.
 
 use crate::begin;
-use rmqtop::engine::Engine;
-use rmqtop::model::moment::Moment;
-use rmqtop::model::name::{QueueName, VhostName};
-use rmqtop::model::observation::{Observation, SourceKind};
-use rmqtop::model::resource::Resource;
-use rmqtop::model::source::{Demand, Scope};
-use rmqtop::model::subject::Subject;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release};
+use rmqtop_executor::Engine;
+use rmqtop_model::{
+    Demand, Moment, Observation, QueueName, Resource, Scope, SourceKind, Subject, VhostName,
+};
+use rmqtop_simulator::{Event, Release, Scenario};
 use std::path::Path;
 use std::time::Duration;
 use strum::IntoEnumIterator;

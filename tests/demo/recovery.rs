@@ -1,16 +1,14 @@
 //! Whole-cluster outages: one run ends each, and no quorum queue loses its messages.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{done, execute};
-use rmqtop::action::Action;
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::findings::{self, Finding};
-use rmqtop::runbook::plan::Plan;
-use rmqtop::runs::event::{RunEventKind, RunOutcome};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Kind, Release};
+use rmqtop_cli::Demo;
+use rmqtop_cli::commands::status::look;
+use rmqtop_diagnosis::{FindingJson, findings};
+use rmqtop_model::clock;
+use rmqtop_runbooks::{Action, Plan, RunEventKind, RunOutcome};
+use rmqtop_simulator::{Event, Kind, Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use std::time::Duration;
 
@@ -22,13 +20,13 @@ async fn recover_fenced(demo: &Demo) -> Plan {
     plan
 }
 
-async fn finding(demo: &Demo, id: &str) -> Option<Finding> {
+async fn finding(demo: &Demo, id: &str) -> Option<FindingJson> {
     let model = look(&demo.engine()).await;
-    let all = findings::all(&model, rmqtop::clock::now());
+    let all = findings::all(&model, clock::now());
     all.into_iter().find(|it| it.id == id)
 }
 
-fn advises(finding: Option<Finding>, words: &str) -> bool {
+fn advises(finding: Option<FindingJson>, words: &str) -> bool {
     let causes = finding.unwrap().causes;
     causes
         .iter()

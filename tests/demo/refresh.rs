@@ -2,13 +2,9 @@
 //! changes.
 
 use crate::begin_with;
-use rmqtop::model::name::{QueueName, VhostName};
-use rmqtop::model::observation::{Payload, SourceKind};
-use rmqtop::model::queue::depths::RARELY;
-use rmqtop::model::source::Demand;
-use rmqtop::model::subject::Subject;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_model::queues::depths::RARELY;
+use rmqtop_model::{Demand, Payload, QueueName, SourceKind, Subject, VhostName};
+use rmqtop_simulator::{Release, Scenario};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use strum::IntoEnumIterator;

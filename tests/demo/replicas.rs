@@ -1,18 +1,14 @@
 //! `replica-repair`, and the findings and refusals that lead to it.
 
-use crate::planning::Planning;
 use crate::runs::{again, all_well, done, node, until, well_once_mirrors_catch_up};
 use crate::{begin, begin_with};
-use rmqtop::action::Action;
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::model::name::{HostName, QueueName};
-use rmqtop::model::observation::{Observation, SourceId, SourceKind};
-use rmqtop::runbook::plan::Verdict;
-use rmqtop::runbook::refusal::Refusal;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Kind, Release, Seats, StartTrouble};
-use rmqtop::{clock, findings};
+use rmqtop_cli::Demo;
+use rmqtop_cli::commands::status::look;
+use rmqtop_diagnosis::findings;
+use rmqtop_model::{HostName, Observation, QueueName, SourceId, SourceKind, clock};
+use rmqtop_runbooks::{Action, Refusal, Verdict};
+use rmqtop_simulator::{Event, Kind, Release, Scenario, Seats, StartTrouble};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use serde_json::json;
 use std::time::Duration;

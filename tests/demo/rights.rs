@@ -2,18 +2,16 @@
 
 use crate::begin;
 use futures_util::future::BoxFuture;
-use rmqtop::action::Runbook;
-use rmqtop::cli::demo::Demo;
-use rmqtop::engine::rights::{Kind, State, sudo};
-use rmqtop::invocation::{Change, Read};
-use rmqtop::model::name::HostName;
-use rmqtop::model::observation::SourceKind;
-use rmqtop::remote::outcome::{Output, RemoteError};
-use rmqtop::remote::{Lines, Observe};
-use rmqtop::runbook::plan::Plan;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
-use rmqtop::sources::Fleet;
+use rmqtop_cli::Demo;
+use rmqtop_commands::{Change, Read};
+use rmqtop_connections::{Lines, Observe, Output, RemoteError};
+use rmqtop_executor::rights::sudo;
+use rmqtop_executor::{Kind, State};
+use rmqtop_model::{HostName, SourceKind};
+use rmqtop_runbooks::conditions::rights;
+use rmqtop_runbooks::{Plan, Runbook};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_sources::Fleet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::sync::{Arc, Mutex};
@@ -27,7 +25,7 @@ pub(crate) fn are_listed(demo: &Demo, plan: &Plan) {
     for step in &plan.steps {
         let Some(change) = &step.change else { continue };
         if let Change::Api { call, .. } = change {
-            let mut listed = rmqtop::runbook::rights::tags(group).iter();
+            let mut listed = rights::tags(group).iter();
             let is_listed = listed.any(|(of, tags)| {
                 of.contains(&runbook) && tags.iter().all(|it| call.tags().contains(it))
             });
@@ -35,7 +33,7 @@ pub(crate) fn are_listed(demo: &Demo, plan: &Plan) {
         }
         if change.is_command() {
             let host = demo.simulation.cluster.inventory.host(&step.host).unwrap();
-            let listed = rmqtop::runbook::rights::for_family(group, host);
+            let listed = rights::for_family(group, host);
             let program = change.argv().program;
             assert!(listed.contains(&program), "{program} of {}", plan.action);
         }

@@ -1,16 +1,12 @@
 //! Servers that stay out of rotation when HAProxy reloads, on the embedded cluster.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{again, all_well, done, node, until};
-use rmqtop::action::{Action, ServerManner, ServiceOrder};
-use rmqtop::cli::demo::Demo;
-use rmqtop::model::broker::NodeType;
-use rmqtop::model::haproxy_state::Front;
-use rmqtop::model::name::HostName;
-use rmqtop::model::text::Shown;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_cli::Demo;
+use rmqtop_model::{Front, HostName, NodeType, Shown};
+use rmqtop_runbooks::{Action, ServerManner, ServiceOrder};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 
 /// haproxy.cfg of the first load balancer.
 fn file(demo: &Demo) -> Vec<String> {

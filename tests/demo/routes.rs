@@ -1,15 +1,13 @@
 //! The runbooks for routes, single messages and access.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{again, done, run};
 use clap::Parser;
-use rmqtop::action::Action;
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::{Cli, Command};
-use rmqtop::model::inventory::Inventory;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_cli::{Cli, Command, Demo};
+use rmqtop_model::Inventory;
+use rmqtop_runbooks::Action;
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 
 pub(crate) fn typed(line: &str) -> Action {
     let words = ["rmqtop", "run"].into_iter().chain(line.split(' '));

@@ -1,25 +1,19 @@
 //! The smaller runbooks, each on a cluster in the right state for it.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{
     again, all_well, confirmation, done, node, run, until, well_once_mirrors_catch_up,
 };
-use rmqtop::action::{Action, ReplayInto, RestartManner, Selection, StopManner};
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::clock;
-use rmqtop::findings;
-use rmqtop::guard::Mode;
-use rmqtop::model::broker::NodeType;
-use rmqtop::model::connections::ConnectionRow;
-use rmqtop::model::message::{Looked, Start};
-use rmqtop::model::name::{ClusterName, QueueName, VhostName};
-use rmqtop::model::observation::{Payload, SourceKind};
-use rmqtop::model::text::Shown;
-use rmqtop::runs::event::RunOutcome;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Kind, Release, Seats};
+use rmqtop_cli::Demo;
+use rmqtop_cli::commands::status::look;
+use rmqtop_diagnosis::findings;
+use rmqtop_model::{
+    ClusterName, ConnectionRow, Looked, Mode, NodeType, Payload, QueueName, Shown, SourceKind,
+    Start, VhostName, clock,
+};
+use rmqtop_runbooks::{Action, ReplayInto, RestartManner, RunOutcome, Selection, StopManner};
+use rmqtop_simulator::{Event, Kind, Release, Scenario, Seats};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use std::collections::BTreeSet;
 use std::sync::Arc;

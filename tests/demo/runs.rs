@@ -2,23 +2,21 @@
 //! finds that nothing is left to do and sends nothing.
 
 use crate::{begin, planned, roots};
-use rmqtop::action::{Action, RestartManner, ServiceOrder};
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::executor::journal;
-use rmqtop::guard::{Confirmation, Execute, Mode, needs};
-use rmqtop::model::broker::NodeType;
-use rmqtop::model::haproxy_state::Front;
-use rmqtop::model::name::{HaproxyName, HostName, NodeName, RunId, VhostName};
-use rmqtop::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
-use rmqtop::model::text::Shown;
-use rmqtop::model::vip::takeover::Failing;
-use rmqtop::runbook::plan::{Plan, Verdict};
-use rmqtop::runbook::refusal::Refusal;
-use rmqtop::runs::event::{Noticed, RunEvent, RunEventKind, RunOutcome};
-use rmqtop::runs::record::RunRecord;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release, Script, Unit, World};
+use rmqtop_cli::Demo;
+use rmqtop_cli::commands::status::look;
+use rmqtop_commands::{Confirmation, Execute};
+use rmqtop_executor::journal;
+use rmqtop_model::{
+    ApplyTo, Definition, Failing, Front, HaproxyName, HostName, Mode, NodeName, NodeType,
+    PolicyName, PolicyRule, RunId, Shown, VhostName,
+};
+use rmqtop_runbooks::documents::export;
+use rmqtop_runbooks::guard::needs;
+use rmqtop_runbooks::{
+    Action, Noticed, Plan, Refusal, RestartManner, RunEvent, RunEventKind, RunOutcome, RunRecord,
+    ServiceOrder, Verdict,
+};
+use rmqtop_simulator::{CheckScript, Event, Release, Scenario, Unit, World};
 use rstest::rstest;
 use std::time::{Duration, Instant};
 
@@ -61,10 +59,7 @@ pub(crate) async fn execute(demo: &Demo, plan: Plan) -> (Plan, Vec<RunEvent>) {
 pub(crate) async fn done(demo: &Demo, action: Action) -> Vec<String> {
     let events = match run(demo, &action).await {
         Ok((_, events)) => events,
-        Err(refusal) => panic!(
-            "{action}: {}",
-            rmqtop::runbook::export::refusal_text(&refusal)
-        ),
+        Err(refusal) => panic!("{action}: {}", export::refusal_text(&refusal)),
     };
     let (mut sent, mut end) = (Vec::new(), None);
     for event in events {
@@ -296,7 +291,7 @@ async fn a_drill_measures_client_downtime_and_leaves_no_trace(#[case] mode: Fail
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_drill_undoes_the_injected_fault() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
-    let light = Event::Scripts(Script::Works, 2);
+    let light = Event::Scripts(CheckScript::Works, 2);
     demo.simulation.stage.with(|world| world.happen(&light));
     let mode = Failing::Haproxy;
     let (plan, events) = run(&demo, &Action::VipDrill { mode }).await.unwrap();

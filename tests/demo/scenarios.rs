@@ -1,10 +1,9 @@
 //! Each scenario produces its expected finding and no false ones.
 
 use crate::{begin, begin_with, roots};
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::status::look;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release};
+use rmqtop_cli::Demo;
+use rmqtop_cli::commands::status::look;
+use rmqtop_simulator::{Event, Release, Scenario};
 use rstest::rstest;
 use std::time::Duration;
 

@@ -2,10 +2,9 @@
 //! releases (`tests/fixtures`). `KNOWN` lists the accepted differences.
 
 use crate::begin;
-use rmqtop::cli::demo::Demo;
-use rmqtop::invocation::{Change, UpgradeVerb};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_cli::Demo;
+use rmqtop_commands::{Change, UpgradeVerb};
+use rmqtop_simulator::{Release, Scenario};
 use rstest::rstest;
 use serde_json::Value;
 use std::collections::BTreeSet;

@@ -1,14 +1,12 @@
 //! A member whose files would keep it from starting is not stopped, and a start that fails says why.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{confirmation, node};
-use rmqtop::action::{Action, StopManner};
-use rmqtop::guard::Mode;
-use rmqtop::runbook::plan::Verdict;
-use rmqtop::runs::event::RunOutcome;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release, StartTrouble};
+use rmqtop_cli::commands::status;
+use rmqtop_model::{Mode, clock};
+use rmqtop_runbooks::{Action, RunOutcome, StopManner, Verdict};
+use rmqtop_simulator::{Event, Release, Scenario, StartTrouble};
+use rmqtop_testkit::planning::Planning;
 
 const PLACE: &str = "line 7 of /etc/rabbitmq/rabbitmq.conf";
 
@@ -51,8 +49,8 @@ async fn files_that_break_after_the_plan_prevent_the_stop() {
     };
     assert!(reason.contains("would not start again"), "{reason}");
     assert!(reason.contains(PLACE), "{reason}");
-    let model = rmqtop::cli::status::look(&engine).await;
-    assert!(!model.node(&node(2), rmqtop::clock::now()).state.is_away());
+    let model = status::look(&engine).await;
+    assert!(!model.node(&node(2), clock::now()).state.is_away());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -62,8 +60,8 @@ async fn a_start_that_fails_says_why_long_before_its_deadline() {
     demo.simulation.stage.with(|world| {
         (0..3).for_each(|at| world.happen(&Event::Trouble(at, Some(StartTrouble::Config))));
     });
-    let model = rmqtop::cli::status::look(&engine).await;
-    let mut nodes = model.nodes(rmqtop::clock::now()).into_iter();
+    let model = status::look(&engine).await;
+    let mut nodes = model.nodes(clock::now()).into_iter();
     let node = nodes.find(|it| it.state.is_away()).unwrap().name;
     let plan = engine.plan(&Action::StartNode { node }).await.unwrap();
     let run = engine.start(plan.clone(), &Mode::Operate, &confirmation(&plan));

@@ -3,21 +3,16 @@
 //! them up to date. This test compares the simulated cluster with them: which checks pass, which
 //! commands are sent to which host, how each step ends, and the state of the cluster afterwards.
 
-use crate::planning::Planning;
 use crate::runs::run;
 use clap::Parser;
 use regex::Regex;
-use rmqtop::action::Action;
-use rmqtop::cli::demo::Demo;
-use rmqtop::cli::report::Report;
-use rmqtop::cli::status::look;
-use rmqtop::cli::{Cli, Command};
-use rmqtop::clock;
-use rmqtop::findings;
-use rmqtop::runbook::plan::{Plan, Preflight, Step};
-use rmqtop::runs::event::{RunEvent, RunEventKind, StepOutcome};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Release, Script, Size, Unit};
+use rmqtop_cli::commands::status::look;
+use rmqtop_cli::{Cli, Command, Demo, StatusReport};
+use rmqtop_diagnosis::findings;
+use rmqtop_model::clock;
+use rmqtop_runbooks::{Action, Plan, Preflight, RunEvent, RunEventKind, Step, StepOutcome};
+use rmqtop_simulator::{CheckScript, Event, Release, Scenario, Size, Unit};
+use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -97,7 +92,7 @@ fn a_run(plan: &Plan, events: &[RunEvent]) -> Value {
 async fn stands(demo: &Demo) -> Value {
     let report = {
         let (model, now) = (look(&demo.engine()).await, clock::now());
-        Report::new(&model, findings::all(&model, now), now)
+        StatusReport::new(&model, findings::all(&model, now), now)
     };
     let report = serde_json::to_value(&report).unwrap();
     let each = |of: &Value, words: &dyn Fn(&Value) -> String| -> Vec<String> {
@@ -268,7 +263,7 @@ async fn the_simulator_behaves_like_a_real_cluster(
     let world = Scenario::Healthy.world(release, size, 1);
     let demo = Demo::of(world).await.unwrap();
     // As in the article: the weight of the check is too small to move the VIP.
-    let light = Event::Scripts(Script::Works, 5);
+    let light = Event::Scripts(CheckScript::Works, 5);
     demo.simulation.stage.with(|world| world.happen(&light));
     let kept = fixture(&format!("{release}/story.jsonl"));
     let mut kept = kept

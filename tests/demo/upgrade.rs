@@ -1,14 +1,12 @@
 //! The migration to quorum queues, feature flags, and upgrades.
 
 use crate::begin;
-use crate::planning::Planning;
 use crate::runs::{again, done};
-use rmqtop::action::Action;
-use rmqtop::executor::journal::{Audit, Durability, Journal};
-use rmqtop::model::name::VhostName;
-use rmqtop::runs::event::RunEvent;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_executor::{Audit, Durability, Journal};
+use rmqtop_model::VhostName;
+use rmqtop_runbooks::{Action, Harm, RunEvent};
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 use serde_json::json;
 
 fn migrate(pause: bool, ready: bool) -> Action {
@@ -116,7 +114,7 @@ async fn khepri_is_enabled_only_by_name() {
             .is_empty()
     );
     assert!(demo.engine().plan(&enable(&["all"])).await.is_err());
-    assert_eq!(enable(&["khepri_db"]).harm(), rmqtop::action::Harm::Loss);
+    assert_eq!(enable(&["khepri_db"]).harm(), Harm::Loss);
     done(&demo, enable(&["khepri_db"])).await;
     again(&demo, enable(&["khepri_db"])).await;
 }

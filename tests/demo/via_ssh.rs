@@ -1,11 +1,10 @@
 //! What cannot work for an operator who reaches the hosts only through SSH.
 
 use crate::begin;
-use crate::planning::Planning;
-use rmqtop::action::Action;
-use rmqtop::model::vip::takeover::Failing;
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::Release;
+use rmqtop_model::Failing;
+use rmqtop_runbooks::Action;
+use rmqtop_simulator::{Release, Scenario};
+use rmqtop_testkit::planning::Planning;
 
 /// Even if something answers at the address of the VIP.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

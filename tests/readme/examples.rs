@@ -1,8 +1,8 @@
 //! The commands in the manual and in the help are valid.
 
-use super::{output, pages, read};
+use crate::{output, pages, read};
 use clap::error::ErrorKind;
-use rmqtop::cli;
+use rmqtop_cli::args;
 
 /// The lines in the `sh` blocks of a page, without their comments.
 fn shell_lines(text: &str) -> impl Iterator<Item = &str> {
@@ -24,7 +24,7 @@ fn parsed(line: &str) -> Option<Result<(), ErrorKind>> {
             _ => words.push(part),
         }
     }
-    let parse = || match cli::command().try_get_matches_from(&words) {
+    let parse = || match args::command().try_get_matches_from(&words) {
         Err(error) if error.kind() != ErrorKind::DisplayHelp => Err(error.kind()),
         Ok(_) | Err(_) => Ok(()),
     };
@@ -79,7 +79,7 @@ fn the_readme_has_no_other_commands_than_those_that_are_tested() {
 #[test]
 fn every_subcommand_is_named() {
     let page = read("docs/commands.md");
-    for sub in cli::command().get_subcommands() {
+    for sub in args::command().get_subcommands() {
         let name = sub.get_name();
         assert!(page.contains(&format!("| `{name}` |")), "{name}");
     }
@@ -87,7 +87,7 @@ fn every_subcommand_is_named() {
 
 #[test]
 fn the_help_begins_with_examples_that_parse_and_groups_every_command() {
-    let cli = cli::command();
+    let cli = args::command();
     let (plan, run) = (
         cli.find_subcommand("plan").unwrap(),
         cli.find_subcommand("run").unwrap(),
@@ -113,7 +113,7 @@ fn the_help_begins_with_examples_that_parse_and_groups_every_command() {
 
 #[test]
 fn the_examples_of_runbooks_parse() {
-    let cli = cli::command();
+    let cli = args::command();
     let runbooks = cli.find_subcommand("run").unwrap().get_subcommands();
     let mut examples = 0;
     for help in runbooks.filter_map(clap::Command::get_after_help) {

@@ -1,7 +1,10 @@
 //! The picture of Usage, which no recording has.
 
-use super::{Scene, Stage, cluster, shot};
-use rmqtop::model::observation::Payload;
+use crate::shot;
+use rmqtop_model::Payload;
+use rmqtop_testkit::cluster;
+use rmqtop_testkit::scene::Scene;
+use rmqtop_testkit::stage::Stage;
 use serde_json::json;
 
 #[test]

@@ -4,34 +4,25 @@
 
 mod disc;
 mod fronts;
-pub(crate) mod policies;
+pub mod policies;
 mod reports;
 
-use rmqtop::model::Model;
-use rmqtop::model::broker::{MetadataStoreReport, ObjectTotals, QueueFacts, QueueRow, QueueType};
-use rmqtop::model::inventory::{
-    Access, AmqpEntry, BalancerEntry, BlueprintEntry, HostEntry, Inventory, Keepalived,
-    ServiceNames, Thresholds,
+use rmqtop_model::{
+    Access, AmqpEntry, BalancerEntry, BlueprintEntry, FailureKind, HostEntry, HostName, Inventory,
+    Keepalived, MetadataStoreReport, Model, Moment, NodeName, ObjectTotals, Observation, Payload,
+    PolicyRule, PortKind, QueueFacts, QueueReport, QueueRow, QueueType, ServiceNames,
+    SourceFailure, SourceId, SourceKind, Subject, Thresholds, VhostName,
 };
-use rmqtop::model::moment::Moment;
-use rmqtop::model::name::{HostName, NodeName, VhostName};
-use rmqtop::model::observation::{
-    FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
-};
-use rmqtop::model::policy::PolicyRule;
-use rmqtop::model::queue::report::QueueReport;
-use rmqtop::model::services::PortKind;
-use rmqtop::model::subject::Subject;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The virtual address of the article.
-pub(crate) const VIP: &str = "192.168.0.200";
+pub const VIP: &str = "192.168.0.200";
 
 /// The state of a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Life {
+pub enum Life {
     Running,
     AppStopped,
     Down,
@@ -46,110 +37,110 @@ pub(crate) enum Life {
 
 /// A queue as a test describes it.
 #[derive(Debug, Clone)]
-pub(crate) struct Queue {
-    pub(crate) name: String,
-    pub(crate) kind: QueueType,
+pub struct Queue {
+    pub name: String,
+    pub kind: QueueType,
     /// Indexes of members; the first leads.
-    pub(crate) members: Vec<usize>,
-    pub(crate) durable: bool,
-    pub(crate) messages: u64,
+    pub members: Vec<usize>,
+    pub durable: bool,
+    pub messages: u64,
 }
 
 /// The state of the cluster, from which observations are made.
 #[derive(Debug, Clone)]
-pub(crate) struct Cluster {
-    pub(crate) version: String,
-    pub(crate) khepri: Option<bool>,
-    pub(crate) lives: Vec<Life>,
-    pub(crate) queues: Vec<Queue>,
+pub struct Cluster {
+    pub version: String,
+    pub khepri: Option<bool>,
+    pub lives: Vec<Life>,
+    pub queues: Vec<Queue>,
     /// How many of the queues the user may see; `None` for all.
-    pub(crate) shown: Option<usize>,
+    pub shown: Option<usize>,
     /// Whether the broker reports the depths of its queues.
-    pub(crate) tells_depths: bool,
+    pub tells_depths: bool,
     /// Connections per member.
-    pub(crate) connections: Vec<usize>,
+    pub connections: Vec<usize>,
     /// The totals of the overview, if they differ from the objects described here.
-    pub(crate) counted: Option<ObjectTotals>,
+    pub counted: Option<ObjectTotals>,
     /// Hosts with HAProxy, by index; they see the servers of running members UP.
-    pub(crate) balancers: Vec<usize>,
+    pub balancers: Vec<usize>,
     /// The VIP's holder.
-    pub(crate) holder: Option<usize>,
+    pub holder: Option<usize>,
     /// Members with a memory alarm.
-    pub(crate) alarms: Vec<usize>,
+    pub alarms: Vec<usize>,
     /// Virtual hosts that are not running on a running member.
-    pub(crate) vhosts_down: Vec<(usize, String)>,
+    pub vhosts_down: Vec<(usize, String)>,
     /// Members whose statistics are missing.
-    pub(crate) statless: Vec<usize>,
+    pub statless: Vec<usize>,
     /// Sources that fail independently of the rest.
-    pub(crate) mute: Vec<(SourceKind, usize)>,
+    pub mute: Vec<(SourceKind, usize)>,
     /// Servers that HAProxy keeps in MAINT.
-    pub(crate) maint: Vec<usize>,
+    pub maint: Vec<usize>,
     /// (load balancer, server) pairs in DRAIN.
-    pub(crate) spared: Vec<(usize, usize)>,
+    pub spared: Vec<(usize, usize)>,
     /// (load balancer, server) pairs that were set to MAINT.
-    pub(crate) out: Vec<(usize, usize)>,
+    pub out: Vec<(usize, usize)>,
     /// Load balancers whose runtime socket is not configured.
-    pub(crate) untold: Vec<usize>,
+    pub untold: Vec<usize>,
     /// The server port of a second backend on every HAProxy. If set, the configuration names no
     /// backend.
-    pub(crate) second: Option<u16>,
+    pub second: Option<u16>,
     /// (load balancer, server) pairs of that backend in MAINT or DRAIN.
-    pub(crate) second_out: Vec<(usize, usize)>,
+    pub second_out: Vec<(usize, usize)>,
     /// Status and weight that HAProxy reports for running members, if not the usual ones.
-    pub(crate) odd_rows: Vec<(usize, &'static str, u64)>,
+    pub odd_rows: Vec<(usize, &'static str, u64)>,
     /// HAProxy reaches the members by addresses that are not in the configuration.
-    pub(crate) inner_net: bool,
+    pub inner_net: bool,
     /// Members in maintenance mode.
-    pub(crate) draining: Vec<usize>,
+    pub draining: Vec<usize>,
     /// RAM members.
-    pub(crate) ram: Vec<usize>,
+    pub ram: Vec<usize>,
     /// Nodes that are not members: each is a blank cluster of its own.
-    pub(crate) strangers: Vec<usize>,
+    pub strangers: Vec<usize>,
     /// Non-members that are not blank.
-    pub(crate) laden: Vec<usize>,
+    pub laden: Vec<usize>,
     /// Non-members that still consider themselves members. With the data on their disk they can
     /// keep running, but cannot boot.
-    pub(crate) stale: Vec<usize>,
+    pub stale: Vec<usize>,
     /// Hosts that have an Erlang cookie of their own.
-    pub(crate) odd_cookies: Vec<usize>,
+    pub odd_cookies: Vec<usize>,
     /// (from, to, port): packets from one host to this port of the other are dropped.
-    pub(crate) cut: Vec<(usize, usize, PortKind)>,
+    pub cut: Vec<(usize, usize, PortKind)>,
     /// Hosts whose node's data was moved aside, with the new path.
-    pub(crate) aside: Vec<(usize, String)>,
+    pub aside: Vec<(usize, String)>,
     /// The name of the cluster.
-    pub(crate) name: String,
+    pub name: String,
     /// Its policies.
-    pub(crate) policies: Vec<PolicyRule>,
+    pub policies: Vec<PolicyRule>,
     /// A member that has not received the policies yet.
-    pub(crate) behind: Option<usize>,
+    pub behind: Option<usize>,
     /// Queues whose mirrors have not caught up.
-    pub(crate) lagging: Vec<String>,
+    pub lagging: Vec<String>,
     /// Tags of the user of the management API.
-    pub(crate) tags: Vec<String>,
+    pub tags: Vec<String>,
     /// For each stopped member, the members that were running when it stopped, if not all.
-    pub(crate) ran: BTreeMap<usize, Vec<usize>>,
+    pub ran: BTreeMap<usize, Vec<usize>>,
     /// Members whose service systemd considers failed, and does not start before a reset.
-    pub(crate) failed: Vec<usize>,
+    pub failed: Vec<usize>,
     /// Members that were forced to start without waiting for peers.
-    pub(crate) forced: Vec<usize>,
+    pub forced: Vec<usize>,
     /// Members whose data directory is gone.
-    pub(crate) wiped: Vec<usize>,
+    pub wiped: Vec<usize>,
     /// How often each host has booted.
-    pub(crate) boots: Vec<u32>,
+    pub boots: Vec<u32>,
     /// (host, service) pairs: the service does not start at boot.
-    pub(crate) switched_off: Vec<(usize, &'static str)>,
+    pub switched_off: Vec<(usize, &'static str)>,
     /// Load balancers whose keepalived is stopped.
-    pub(crate) unkept: Vec<usize>,
+    pub unkept: Vec<usize>,
 }
 
 impl Cluster {
     /// The article's cluster, healthy.
-    pub(crate) fn healthy() -> Self {
+    pub fn healthy() -> Self {
         Self::of(3)
     }
 
     /// Healthy, with load balancers that accept no commands: a plan has only the broker's steps.
-    pub(crate) fn untold() -> Self {
+    pub fn untold() -> Self {
         let untold = vec![0, 1];
         Self {
             untold,
@@ -158,7 +149,7 @@ impl Cluster {
     }
 
     /// A healthy cluster with this many members; the first two are load balancers.
-    pub(crate) fn of(members: usize) -> Self {
+    pub fn of(members: usize) -> Self {
         Self {
             version: "3.10.8".to_owned(),
             khepri: None,
@@ -205,7 +196,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn with_queue(mut self, name: &str, kind: QueueType, members: &[usize]) -> Self {
+    pub fn with_queue(mut self, name: &str, kind: QueueType, members: &[usize]) -> Self {
         self.queues.push(Queue {
             name: name.to_owned(),
             kind,
@@ -216,12 +207,12 @@ impl Cluster {
         self
     }
 
-    pub(crate) fn with_life(mut self, member: usize, life: Life) -> Self {
+    pub fn with_life(mut self, member: usize, life: Life) -> Self {
         self.lives[member] = life;
         self
     }
 
-    pub(crate) fn inventory(&self) -> Inventory {
+    pub fn inventory(&self) -> Inventory {
         let host = |index: usize| HostEntry {
             name: host(index),
             machine: host(index),
@@ -262,7 +253,7 @@ impl Cluster {
     }
 
     /// A model that has received every observation at `now`.
-    pub(crate) fn model(&self, now: Moment) -> Model {
+    pub fn model(&self, now: Moment) -> Model {
         let mut model = Model::new(self.inventory());
         for observation in self.look(&EVERYTHING, now) {
             model.apply(observation);
@@ -273,7 +264,7 @@ impl Cluster {
     }
 
     /// The observations that the sources of these kinds would make at `now`.
-    pub(crate) fn look(&self, kinds: &[SourceKind], now: Moment) -> Vec<Observation> {
+    pub fn look(&self, kinds: &[SourceKind], now: Moment) -> Vec<Observation> {
         let mut seen = Vec::new();
         for kind in kinds {
             for index in 0..self.lives.len() {
@@ -291,14 +282,14 @@ impl Cluster {
     }
 
     /// The model after a survey of the whole virtual host, which a change of limits needs.
-    pub(crate) fn surveyed(&self, now: Moment) -> Model {
+    pub fn surveyed(&self, now: Moment) -> Model {
         let mut model = self.model(now);
         model.apply(self.look_into(&Subject::Vhost(VhostName::new("/")), now));
         model
     }
 
     /// What any member says about one queue, or about a virtual host without exchanges.
-    pub(crate) fn look_into(&self, thing: &Subject, now: Moment) -> Observation {
+    pub fn look_into(&self, thing: &Subject, now: Moment) -> Observation {
         let report = |row: &QueueRow| QueueReport {
             facts: QueueFacts::clone(row),
             figures: row.figures(),
@@ -431,7 +422,7 @@ impl Cluster {
 }
 
 /// Every kind of source that this cluster can answer for.
-pub(crate) const EVERYTHING: [SourceKind; 21] = [
+pub const EVERYTHING: [SourceKind; 21] = [
     SourceKind::Management,
     SourceKind::Contents,
     SourceKind::NodeStatus,
@@ -456,12 +447,12 @@ pub(crate) const EVERYTHING: [SourceKind; 21] = [
 ];
 
 /// `rabbit@rabbit-node1` for 0.
-pub(crate) fn node(index: usize) -> NodeName {
+pub fn node(index: usize) -> NodeName {
     NodeName::parse(&format!("rabbit@rabbit-node{}", index + 1)).unwrap()
 }
 
 /// `rabbit-node1` for 0.
-pub(crate) fn host(index: usize) -> HostName {
+pub fn host(index: usize) -> HostName {
     HostName::parse(&format!("rabbit-node{}", index + 1)).unwrap()
 }
 

@@ -1,25 +1,17 @@
 //! Short ways to a plan, for tests that do not look at its summary.
 
-#![allow(dead_code, reason = "each test program uses a part")]
+use rmqtop_executor::Engine;
+use rmqtop_model::{Model, Moment, RunId};
+use rmqtop_runbooks::planner::draft;
+use rmqtop_runbooks::{Action, Attestation, Plan, Refusal, Review};
 
-use rmqtop::action::Action;
-use rmqtop::engine::Engine;
-use rmqtop::model::Model;
-use rmqtop::model::moment::Moment;
-use rmqtop::model::name::RunId;
-use rmqtop::runbook::draft;
-use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::plan::Plan;
-use rmqtop::runbook::refusal::Refusal;
-use rmqtop::runs::record::Review;
-
-pub(crate) fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
+pub fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
     Ok(draft(action, Attestation::default(), model, now)?
         .finish()
         .plan)
 }
 
-pub(crate) trait Planning {
+pub trait Planning {
     async fn plan(&self, action: &Action) -> Result<Plan, Refusal>;
     async fn plan_fenced(&self, action: &Action) -> Result<Plan, Refusal>;
     /// The rest of a run, which must lose no more than its plan has named.

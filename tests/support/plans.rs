@@ -1,33 +1,27 @@
 //! A plan, a refusal and the events of a run, for drawing. The texts are realistic; nothing is
 //! planned or run here.
 
-use super::cluster::{host, node};
-use rmqtop::action::Action;
-use rmqtop::app::effect::Effect;
-use rmqtop::app::msg::{Msg, Planned, Ticket};
-use rmqtop::invocation::{Change, CtlVerb};
-use rmqtop::model::name::RunId;
-use rmqtop::model::node::NodeState;
-use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::plan::{Plan, Preflight, Step, Verdict};
-use rmqtop::runbook::question::Question;
-use rmqtop::runbook::refusal::Refusal;
-use rmqtop::runbook::remainder::Remainder;
-use rmqtop::runs::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
-use rmqtop::runs::offer::{Origin, PlanOffer, PlanRequest, Resumption};
-use rmqtop::runs::record::{Kept, Review, RunRecord, Writer};
+use crate::cluster::{host, node};
+use rmqtop_commands::{Change, CtlVerb};
+use rmqtop_console::{Effect, Msg, Planned, Ticket};
+use rmqtop_model::{NodeState, RunId};
+use rmqtop_runbooks::{
+    Action, Attestation, Origin, Plan, PlanOffer, PlanRequest, Preflight, Question, Refusal,
+    Remainder, Resumption, Review, RunEvent, RunEventKind, RunOutcome, RunRecord, Step,
+    StepOutcome, StoredRun, Verdict, Writer,
+};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The plan request of the console.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Asked {
+pub struct Asked {
     /// Connects the answer with the request.
-    pub(crate) ticket: Ticket,
+    pub ticket: Ticket,
 }
 
 /// The only plan request among `effects`.
-pub(crate) fn asked(effects: &[Effect]) -> Asked {
+pub fn asked(effects: &[Effect]) -> Asked {
     for effect in effects {
         if let Effect::Plan {
             ticket, attested, ..
@@ -41,7 +35,7 @@ pub(crate) fn asked(effects: &[Effect]) -> Asked {
 }
 
 /// The offer of `plan`, as the engine makes it for a request without attestations.
-pub(crate) fn offer(plan: Plan) -> PlanOffer {
+pub fn offer(plan: Plan) -> PlanOffer {
     let request = PlanRequest {
         action: plan.action.clone(),
         attested: Attestation::default(),
@@ -51,13 +45,13 @@ pub(crate) fn offer(plan: Plan) -> PlanOffer {
 }
 
 /// The engine's answer to a request for a plan.
-pub(crate) fn answered(ticket: Ticket, answer: Result<Plan, Refusal>) -> Msg {
+pub fn answered(ticket: Ticket, answer: Result<Plan, Refusal>) -> Msg {
     let answer = Box::new(answer.map(offer));
     Msg::Planned(Planned { ticket, answer })
 }
 
 /// The engine's answer to a request for the rest of a run.
-pub(crate) fn reviewed(ticket: Ticket, review: Review) -> Msg {
+pub fn reviewed(ticket: Ticket, review: Review) -> Msg {
     let rest = Resumption {
         journal: review.record.clone(),
         review,
@@ -72,7 +66,7 @@ pub(crate) fn reviewed(ticket: Ticket, review: Review) -> Msg {
 }
 
 /// The only review request among `effects`.
-pub(crate) fn asked_review(effects: &[Effect]) -> Ticket {
+pub fn asked_review(effects: &[Effect]) -> Ticket {
     for effect in effects {
         if let Effect::Review { ticket, .. } = effect {
             return *ticket;
@@ -82,9 +76,9 @@ pub(crate) fn asked_review(effects: &[Effect]) -> Ticket {
 }
 
 /// A run as read from its journal.
-pub(crate) fn kept(events: &[RunEvent], writer: Writer) -> Kept {
+pub fn kept(events: &[RunEvent], writer: Writer) -> StoredRun {
     let record = RunRecord::fold(events).unwrap();
-    Kept {
+    StoredRun {
         run: record.run.clone(),
         record: Ok(Box::new(record)),
         writer,
@@ -125,7 +119,7 @@ fn step(id: &str, title: &str, verb: CtlVerb, state: NodeState) -> Step {
 }
 
 /// Restarts the app of the third node.
-pub(crate) fn plan() -> Plan {
+pub fn plan() -> Plan {
     Plan {
         action: Action::RestartApp { node: node(2) },
         cluster: "prod".to_owned(),
@@ -165,7 +159,7 @@ pub(crate) fn plan() -> Plan {
 }
 
 /// The refusal of that restart.
-pub(crate) fn refusal() -> Refusal {
+pub fn refusal() -> Refusal {
     let mut preflight = plan().preflight;
     preflight[2] = check(
         "P4",
@@ -189,7 +183,7 @@ pub(crate) fn refusal() -> Refusal {
 }
 
 /// The first events of a successful run, in order.
-pub(crate) fn run_events(count: usize) -> Vec<RunEvent> {
+pub fn run_events(count: usize) -> Vec<RunEvent> {
     let command = "rabbitmqctl -n rabbit@rabbit-node3 -t 60 --silent stop_app".to_owned();
     let done = |proof: &str| StepOutcome::Done {
         proof: vec![proof.to_owned()],

@@ -1,27 +1,27 @@
 //! A queue's past as the brokers' samples show it, built from phases. Used by tests of findings and of the console.
 
-use rmqtop::model::observation::Payload;
+use rmqtop_model::Payload;
 use serde_json::{Value, json};
 
 /// What happens in each ten seconds.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Phase {
-    pub(crate) published: u64,
+pub struct Phase {
+    pub published: u64,
     /// As many as there are, up to this.
-    pub(crate) finished: u64,
-    pub(crate) redelivered: u64,
+    pub finished: u64,
+    pub redelivered: u64,
     /// Redeliveries to somebody who looks.
-    pub(crate) looked_at: u64,
+    pub looked_at: u64,
     /// The consumers hold up to this many.
-    pub(crate) prefetch: u64,
-    pub(crate) consumers: u64,
+    pub prefetch: u64,
+    pub consumers: u64,
     /// Delivered, and rejected for good.
-    pub(crate) rejected: u64,
+    pub rejected: u64,
     /// The queue drops what exceeds this.
-    pub(crate) limit: u64,
+    pub limit: u64,
 }
 
-pub(crate) const ABSENT: Phase = Phase {
+pub const ABSENT: Phase = Phase {
     published: 50,
     finished: 0,
     redelivered: 0,
@@ -31,12 +31,12 @@ pub(crate) const ABSENT: Phase = Phase {
     rejected: 0,
     limit: u64::MAX,
 };
-pub(crate) const HUNG: Phase = Phase {
+pub const HUNG: Phase = Phase {
     prefetch: 5,
     consumers: 1,
     ..ABSENT
 };
-pub(crate) const WELL: Phase = Phase {
+pub const WELL: Phase = Phase {
     finished: 100_000,
     ..HUNG
 };
@@ -45,14 +45,14 @@ pub(crate) const WELL: Phase = Phase {
 type Sample = [u64; 7];
 
 #[derive(Debug, Clone)]
-pub(crate) struct Past {
+pub struct Past {
     samples: Vec<Sample>,
     consumers: u64,
 }
 
 impl Past {
     /// Each phase with its seconds, after an hour without the queue.
-    pub(crate) fn of(phases: &[(u64, Phase)]) -> Self {
+    pub fn of(phases: &[(u64, Phase)]) -> Self {
         let empty = Self {
             samples: vec![[0; 7]; 361],
             consumers: 0,
@@ -60,7 +60,7 @@ impl Past {
         empty.then(phases)
     }
 
-    pub(crate) fn then(mut self, phases: &[(u64, Phase)]) -> Self {
+    pub fn then(mut self, phases: &[(u64, Phase)]) -> Self {
         for (seconds, phase) in phases {
             for _ in 0..seconds / 10 {
                 let [ready, held, published, delivered, again, fetched, finished] =
@@ -86,7 +86,7 @@ impl Past {
     }
 
     /// The broker forgets all samples but the last, as when the leader's node restarts.
-    pub(crate) fn restarted(mut self) -> Self {
+    pub fn restarted(mut self) -> Self {
         let [ready, held, ..] = self.samples.pop().unwrap();
         self.samples.fill([0; 7]);
         self.samples.push([ready, held, 0, 0, 0, 0, 0]);
@@ -112,7 +112,7 @@ impl Past {
     }
 
     /// The queue, on the second member, with messages of a kilobyte.
-    pub(crate) fn queue(&self, name: &str) -> Value {
+    pub fn queue(&self, name: &str) -> Value {
         let [ready, held, .., finished] = *self.samples.last().unwrap();
         let client = json!({ "connection": "a->b", "user": "shop", "application": "billing" });
         let clients = Vec::from_iter((self.consumers > 0).then_some(client));
@@ -135,7 +135,7 @@ impl Past {
 }
 
 /// An answer of the flow source with these fields.
-pub(crate) fn flow(fields: &Value) -> Payload {
+pub fn flow(fields: &Value) -> Payload {
     let empty = Payload::Flow(Box::default()).try_as_flow();
     let mut report = serde_json::to_value(empty).unwrap();
     report

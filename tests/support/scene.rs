@@ -2,17 +2,12 @@
 //! the program. A test changes one thing at the source that would see it, and checks the result.
 //! `cluster` makes the observations. Contains no expected results.
 
-use super::cluster::{Cluster, Life, host};
-use rmqtop::model::Model;
-use rmqtop::model::broker::{BrokerReport, MetadataStoreReport, ObjectTotals};
-use rmqtop::model::haproxy_stats::BalancerReport;
-use rmqtop::model::moment::Moment;
-use rmqtop::model::observation::{
-    FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
+use crate::cluster::{Cluster, Life, host};
+use rmqtop_model::{
+    AddressReport, BalancerReport, BrokerReport, Daemon, FailureKind, MetadataStoreReport, Model,
+    Moment, ObjectTotals, Observation, Payload, ServiceReport, SourceFailure, SourceId, SourceKind,
+    Subject, VrrpReport,
 };
-use rmqtop::model::services::{AddressReport, ServiceReport};
-use rmqtop::model::subject::Subject;
-use rmqtop::model::vrrp::{Daemon, VrrpReport};
 use std::time::Duration;
 
 /// The article's cluster with clients, and with the apps of some members stopped.
@@ -35,16 +30,16 @@ fn with_stopped(version: &str, stopped: &[usize]) -> Cluster {
 
 /// The model and the current time.
 #[derive(Debug, Clone)]
-pub(crate) struct Scene {
+pub struct Scene {
     /// What is known.
-    pub(crate) model: Model,
+    pub model: Model,
     /// The current time.
-    pub(crate) now: Moment,
+    pub now: Moment,
 }
 
 impl Scene {
     /// Nothing has been observed yet.
-    pub(crate) fn unseen() -> Self {
+    pub fn unseen() -> Self {
         Self {
             model: Model::new(with_stopped("3.10.8", &[]).inventory()),
             now: Moment::ORIGIN,
@@ -52,7 +47,7 @@ impl Scene {
     }
 
     /// Everything is healthy and was just observed.
-    pub(crate) fn healthy(version: &str) -> Self {
+    pub fn healthy(version: &str) -> Self {
         let truth = with_stopped(version, &[]);
         let mut scene = Self::unseen();
         for member in 0..3 {
@@ -76,13 +71,13 @@ impl Scene {
     }
 
     /// A source of a host reports.
-    pub(crate) fn sees(&mut self, member: usize, payload: Payload) -> &mut Self {
+    pub fn sees(&mut self, member: usize, payload: Payload) -> &mut Self {
         let kind = SourceKind::from(&payload);
         self.observe(member, kind, Ok(payload))
     }
 
     /// A source of a host fails.
-    pub(crate) fn fails(&mut self, member: usize, kind: SourceKind, why: FailureKind) -> &mut Self {
+    pub fn fails(&mut self, member: usize, kind: SourceKind, why: FailureKind) -> &mut Self {
         let failure = SourceFailure::new(why, format!("{kind} of node{}: {why}", member + 1));
         self.observe(member, kind, Err(failure))
     }
@@ -97,7 +92,7 @@ impl Scene {
     }
 
     /// A source reports on a single subject, or fails to.
-    pub(crate) fn sees_of(
+    pub fn sees_of(
         &mut self,
         thing: &Subject,
         kind: SourceKind,
@@ -126,7 +121,7 @@ impl Scene {
 
     /// The app of a node is stopped: its peers see it, its API refuses connections, HAProxy has
     /// noticed.
-    pub(crate) fn app_stopped(&mut self, member: usize) -> &mut Self {
+    pub fn app_stopped(&mut self, member: usize) -> &mut Self {
         self.others_see_stopped(member);
         self.fails(member, SourceKind::Management, FailureKind::Refused);
         for balancer_host in 0..2 {
@@ -136,14 +131,14 @@ impl Scene {
     }
 
     /// The service is stopped too; the host is up.
-    pub(crate) fn service_stopped(&mut self, member: usize) -> &mut Self {
+    pub fn service_stopped(&mut self, member: usize) -> &mut Self {
         self.app_stopped(member);
         let down = Cluster::healthy().with_life(member, Life::Down);
         self.sees(member, Payload::Services(down.services(member)))
     }
 
     /// Nothing on a host answers any more.
-    pub(crate) fn host_silent(&mut self, member: usize) -> &mut Self {
+    pub fn host_silent(&mut self, member: usize) -> &mut Self {
         let mut kinds = vec![
             SourceKind::Management,
             SourceKind::Services,
@@ -159,7 +154,7 @@ impl Scene {
     }
 
     /// The host of the first member is dead, and the second has taken the VIP over.
-    pub(crate) fn holder_dead(version: &str) -> Self {
+    pub fn holder_dead(version: &str) -> Self {
         let mut scene = Self::healthy(version);
         scene.others_see_stopped(0);
         scene.host_silent(0);
@@ -170,7 +165,7 @@ impl Scene {
     }
 
     /// The other nodes see this member as stopped.
-    pub(crate) fn others_see_stopped(&mut self, member: usize) -> &mut Self {
+    pub fn others_see_stopped(&mut self, member: usize) -> &mut Self {
         for other in (0..3).filter(|other| *other != member) {
             let version = self.model.brokers[&host(other)]
                 .last()
@@ -187,7 +182,7 @@ impl Scene {
     }
 
     /// Time passes; nothing is observed.
-    pub(crate) fn passes(&mut self, by: Duration) -> &mut Self {
+    pub fn passes(&mut self, by: Duration) -> &mut Self {
         self.now = self.now.later(by);
         self
     }
@@ -195,7 +190,7 @@ impl Scene {
 
 /// Whether a host holds the VIP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Vip {
+pub enum Vip {
     /// It holds the VIP.
     Held,
     /// It does not hold the VIP.
@@ -203,17 +198,17 @@ pub(crate) enum Vip {
 }
 
 /// What a member reports about the cluster, given the members it considers stopped.
-pub(crate) fn view(by: usize, version: &str, stopped: &[usize]) -> BrokerReport {
+pub fn view(by: usize, version: &str, stopped: &[usize]) -> BrokerReport {
     with_stopped(version, stopped).report(by)
 }
 
 /// A host with all services up.
-pub(crate) fn services(member: usize) -> ServiceReport {
+pub fn services(member: usize) -> ServiceReport {
     Cluster::healthy().services(member)
 }
 
 /// The report of keepalived on a host, with its daemon in this state.
-pub(crate) fn keepalived(member: usize, daemon: Daemon) -> VrrpReport {
+pub fn keepalived(member: usize, daemon: Daemon) -> VrrpReport {
     VrrpReport {
         daemon,
         ..Cluster::healthy().vrrp(member)
@@ -221,7 +216,7 @@ pub(crate) fn keepalived(member: usize, daemon: Daemon) -> VrrpReport {
 }
 
 /// A host's addresses, with or without the VIP.
-pub(crate) fn addresses(member: usize, vip: Vip) -> AddressReport {
+pub fn addresses(member: usize, vip: Vip) -> AddressReport {
     let cluster = Cluster {
         holder: (vip == Vip::Held).then_some(member),
         ..Cluster::healthy()
@@ -230,6 +225,6 @@ pub(crate) fn addresses(member: usize, vip: Vip) -> AddressReport {
 }
 
 /// HAProxy with three servers, some of them DOWN.
-pub(crate) fn balancer(down: &[usize]) -> BalancerReport {
+pub fn balancer(down: &[usize]) -> BalancerReport {
     with_stopped("3.10.8", down).balancer()
 }

@@ -1,54 +1,44 @@
 //! A console without a terminal: keys go through the real input, update and draw, and the screen is
 //! a buffer. Contains no expected screens.
 
-use super::scene::Scene;
+use crate::scene::Scene;
 use crokey::KeyCombination;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
-use rmqtop::app::effect::Effect;
-use rmqtop::app::effect::Recheck;
-use rmqtop::app::msg::Planned;
-use rmqtop::app::msg::{Msg, Stroke};
-use rmqtop::app::{App, Setup};
-use rmqtop::guard::{Mode, ReadOnly};
-use rmqtop::model::moment::Moment;
-use rmqtop::model::name::RunId;
-use rmqtop::model::observation::Observation;
-use rmqtop::model::subject::Subject;
-use rmqtop::runs::event::RunEvent;
-use rmqtop::runs::record::{Kept, Look, RunNews, RunRecord};
-use rmqtop::tui::input;
-use rmqtop::view::glyphs::Charset;
-use rmqtop::view::pane::panes;
-use rmqtop::view::theme::Theme;
-use rmqtop::view::theme::color::Depth;
-use rmqtop::view::{Drawn, draw_on};
+use rmqtop_console::panes::panes;
+use rmqtop_console::screen::draw_on;
+use rmqtop_console::terminal::input;
+use rmqtop_console::{
+    App, Charset, ColorDepth, Drawn, Effect, Msg, Planned, Recheck, Setup, Stroke, Theme,
+};
+use rmqtop_model::{ChangeLog, Mode, Moment, Observation, ReadOnly, RunId, Subject};
+use rmqtop_runbooks::{Look, RunEvent, RunNews, RunRecord, StoredRun};
 use std::time::Duration;
 
 /// A console on a made-up cluster.
 #[derive(Debug, Clone)]
-pub(crate) struct Stage {
+pub struct Stage {
     /// The state.
-    pub(crate) app: App,
+    pub app: App,
     /// The current time.
-    pub(crate) now: Moment,
+    pub now: Moment,
     /// Colours and glyphs.
-    pub(crate) theme: Theme,
+    pub theme: Theme,
 }
 
 impl Stage {
     /// A console that may change the cluster, two seconds after its last observation.
-    pub(crate) fn on(cluster: &Scene) -> Self {
+    pub fn on(cluster: &Scene) -> Self {
         Self::with(cluster, Mode::Operate)
     }
 
     /// A console that may only watch.
-    pub(crate) fn watching(cluster: &Scene) -> Self {
+    pub fn watching(cluster: &Scene) -> Self {
         Self::with(cluster, Mode::Monitor(ReadOnly::Session))
     }
 
     /// A wall screen that shows each pane for this long.
-    pub(crate) fn rotating(cluster: &Scene, every: Duration) -> Self {
+    pub fn rotating(cluster: &Scene, every: Duration) -> Self {
         let mut stage = Self::watching(cluster);
         let setup = Setup {
             rotate: Some(every),
@@ -69,34 +59,34 @@ impl Stage {
         let mut stage = Self {
             app: App::new(setup, cluster.model.inventory.clone(), panes()),
             now: Moment::new(elapsed, wall),
-            theme: Theme::embedded("dark", Depth::TrueColor, Charset::Unicode).unwrap(),
+            theme: Theme::embedded("dark", ColorDepth::TrueColor, Charset::Unicode).unwrap(),
         };
         stage.shows(cluster);
         stage
     }
 
     /// Replaces the model with this cluster's.
-    pub(crate) fn shows(&mut self, cluster: &Scene) {
+    pub fn shows(&mut self, cluster: &Scene) {
         self.app.model = cluster.model.clone();
         // The scene's changes are dated by another clock.
-        self.app.model.changes = rmqtop::model::change_log::ChangeLog::default();
+        self.app.model.changes = ChangeLog::default();
         self.sees(Vec::new());
     }
 
     /// Applies observations.
-    pub(crate) fn sees(&mut self, batch: Vec<Observation>) {
+    pub fn sees(&mut self, batch: Vec<Observation>) {
         self.app.update(Msg::Observed(batch), self.now);
     }
 
     /// Lets time pass.
-    pub(crate) fn passes(&mut self, by: Duration) -> &mut Self {
+    pub fn passes(&mut self, by: Duration) -> &mut Self {
         self.now = self.now.later(by);
         self
     }
 
     /// Sends `msg` to the app. If that requests a run, reports the run as started. A confirmed plan still holds
     /// when it is checked again.
-    pub(crate) fn update(&mut self, msg: Msg) -> Vec<Effect> {
+    pub fn update(&mut self, msg: Msg) -> Vec<Effect> {
         let mut effects = self.app.update(msg, self.now);
         let is_recheck = |effect: &Effect| matches!(effect, Effect::Recheck(_));
         if let Some(place) = effects.iter().position(is_recheck)
@@ -122,18 +112,18 @@ impl Stage {
     }
 
     /// Delivers an event from a run of this console.
-    pub(crate) fn ran(&mut self, event: RunEvent) -> Vec<Effect> {
+    pub fn ran(&mut self, event: RunEvent) -> Vec<Effect> {
         self.update(Msg::Runs(RunNews::Event(Box::new(event))))
     }
 
     /// Delivers these runs as if read from their journals.
-    pub(crate) fn reads(&mut self, kept: Vec<Kept>) -> Vec<Effect> {
+    pub fn reads(&mut self, kept: Vec<StoredRun>) -> Vec<Effect> {
         let look = Look { kept, older: 0 };
         self.update(Msg::Runs(RunNews::Journals(Ok(look))))
     }
 
     /// Presses keys, in crokey's notation, one after the other.
-    pub(crate) fn press(&mut self, chords: &str) -> Vec<Effect> {
+    pub fn press(&mut self, chords: &str) -> Vec<Effect> {
         let mut effects = Vec::new();
         for chord in chords.split_whitespace() {
             let chord: KeyCombination = chord.parse().unwrap();
@@ -144,7 +134,7 @@ impl Stage {
     }
 
     /// Types text, key by key.
-    pub(crate) fn types(&mut self, text: &str) -> Vec<Effect> {
+    pub fn types(&mut self, text: &str) -> Vec<Effect> {
         let mut effects = Vec::new();
         for c in text.chars() {
             let chord = KeyCombination::from(crossterm::event::KeyCode::Char(c));
@@ -155,20 +145,20 @@ impl Stage {
     }
 
     /// The subjects in the focused list, in display order.
-    pub(crate) fn listed(&self) -> Vec<Subject> {
+    pub fn listed(&self) -> Vec<Subject> {
         let rows = self.app.list().open(&self.app, self.now);
         let index = self.app.list_state().index().iter();
         index.map(|row| rows.subject(*row).unwrap()).collect()
     }
 
     /// The screen.
-    pub(crate) fn draw(&mut self, width: u16, height: u16) -> Buffer {
+    pub fn draw(&mut self, width: u16, height: u16) -> Buffer {
         self.update(Msg::Resized { width, height });
         self.redraw()
     }
 
     /// The screen without a resize, which would end a rest.
-    pub(crate) fn redraw(&mut self) -> Buffer {
+    pub fn redraw(&mut self) -> Buffer {
         let (width, height) = self.app.size();
         let area = Rect::new(0, 0, width, height);
         let mut buf = Buffer::empty(area);
@@ -178,12 +168,12 @@ impl Stage {
     }
 
     /// The screen as text.
-    pub(crate) fn text(&mut self, width: u16, height: u16) -> String {
+    pub fn text(&mut self, width: u16, height: u16) -> String {
         text(&self.draw(width, height))
     }
 
     /// The text between tabs and footer, without trailing empty rows.
-    pub(crate) fn body(&mut self, width: u16, height: u16) -> String {
+    pub fn body(&mut self, width: u16, height: u16) -> String {
         let mut rows = rows(&self.draw(width, height));
         rows.pop();
         while rows.last().is_some_and(String::is_empty) {
@@ -194,7 +184,7 @@ impl Stage {
 }
 
 /// A buffer's rows.
-pub(crate) fn rows(buf: &Buffer) -> Vec<String> {
+pub fn rows(buf: &Buffer) -> Vec<String> {
     let width = usize::from(buf.area.width);
     buf.content
         .chunks(width)
@@ -206,14 +196,14 @@ pub(crate) fn rows(buf: &Buffer) -> Vec<String> {
 }
 
 /// A buffer as text.
-pub(crate) fn text(buf: &Buffer) -> String {
+pub fn text(buf: &Buffer) -> String {
     let mut text = rows(buf).join("\n");
     text.push('\n');
     text
 }
 
 /// Whether a row shows all of these, from left to right.
-pub(crate) fn has_row(text: &str, parts: &[&str]) -> bool {
+pub fn has_row(text: &str, parts: &[&str]) -> bool {
     text.lines().any(|row| {
         let mut rest = Some(row);
         for part in parts {
@@ -225,14 +215,14 @@ pub(crate) fn has_row(text: &str, parts: &[&str]) -> bool {
 
 /// Asserts that, for each entry of `rows`, some row shows all its parts from left to right.
 #[track_caller]
-pub(crate) fn shows(text: &str, rows: &[&[&str]]) {
+pub fn shows(text: &str, rows: &[&[&str]]) {
     for parts in rows {
         assert!(has_row(text, parts), "no row with {parts:?}:\n{text}");
     }
 }
 
 /// The first cell of the first occurrence of this text.
-pub(crate) fn cell<'b>(buf: &'b Buffer, words: &str) -> &'b Cell {
+pub fn cell<'b>(buf: &'b Buffer, words: &str) -> &'b Cell {
     for (y, row) in rows(buf).iter().enumerate() {
         if let Some(at) = row.find(words) {
             let x = row[..at].chars().count();

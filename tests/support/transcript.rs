@@ -1,11 +1,9 @@
 //! Compares wording with the files in `tests/transcripts/`. Other tests assert ids and types.
 
-#![allow(dead_code, reason = "each test program uses a part")]
-
 use std::process::Command;
 
-pub(crate) fn compare(name: &str, text: &str) {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/transcripts");
+pub fn compare(name: &str, text: &str) {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts");
     insta::with_settings!({
         snapshot_path => folder,
         prepend_module_to_snapshot => false,
@@ -16,7 +14,7 @@ pub(crate) fn compare(name: &str, text: &str) {
 }
 
 /// `line` has the arguments of `command`.
-pub(crate) fn of_command(line: &str, command: &mut Command) -> String {
+pub fn of_command(line: &str, command: &mut Command) -> String {
     let output = command.output().unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     let code = output.status.code().unwrap();

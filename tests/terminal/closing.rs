@@ -1,6 +1,6 @@
 //! The terminal goes away under a console, as when its window is closed.
 
-use super::{LIMIT, config, parser, size};
+use crate::{LIMIT, config, parser, size};
 use portable_pty::{CommandBuilder, native_pty_system};
 use std::io::Read;
 use std::sync::mpsc::channel;

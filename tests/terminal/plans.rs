@@ -1,6 +1,6 @@
 //! The plans of the demo at 80x24: what they open with, what fits, and what they ask for.
 
-use super::{Seat, demo};
+use crate::{Seat, demo};
 use rstest::rstest;
 
 impl Seat {

@@ -1,7 +1,8 @@
 //! A team's procedures: mistakes in the file, commands and questions at a terminal, and what a resume repeats.
 
-use super::{ARMS_AFTER, LIMIT, Seat, config, demo};
+use crate::{LIMIT, Seat, config, demo};
 use portable_pty::CommandBuilder;
+use rmqtop_console::dialogs::confirm::ARMS_AFTER;
 use rstest::rstest;
 use std::path::PathBuf;
 use std::process::Command;

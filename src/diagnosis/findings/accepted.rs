@@ -1,17 +1,15 @@
 //! Owns the findings that the operator has accepted, with a reason. They stay visible but do not
 //! count until the acceptance expires. Critical findings cannot be accepted.
 
-use super::draft::{Draft, Severity};
-use crate::model::Model;
-use crate::model::collections::Ordered;
-use crate::model::inventory::Accepted;
-use crate::model::moment::Moment;
+use super::Severity;
+use super::draft::Finding;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use rmqtop_model::{Accepted, Model, Moment, Ordered};
 
 /// Marks accepted findings and their consequences, and sorts them last. Where an acceptance no
 /// longer applies, adds the reason.
-pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
+pub(crate) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
     if model.inventory.accepted.is_empty() {
         return;
     }
@@ -38,7 +36,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
 /// # Errors
 ///
 /// Returns why it still counts, although the configuration accepts it.
-pub fn accepts(
+pub(crate) fn accepts(
     accepted: &[Accepted],
     id: &str,
     subject: &str,
@@ -63,9 +61,9 @@ pub fn accepts(
 
 /// Lets `fold` put these findings of one rule below a common one, if they are many. Each keeps its subject,
 /// and so its identity. Accepted ones stay apart, so that the common one does not bring them back.
-pub(super) fn capped(model: &Model, found: Vec<Draft>) -> Vec<Draft> {
+pub(crate) fn capped(model: &Model, found: Vec<Finding>) -> Vec<Finding> {
     const LISTED: usize = 50;
-    let is_accepted = |it: &Draft| {
+    let is_accepted = |it: &Finding| {
         model.inventory.accepted.iter().any(|known| {
             known.id.eq_ignore_ascii_case(it.id()) && known.subject == Some(it.subject.name())
         })
@@ -74,7 +72,7 @@ pub(super) fn capped(model: &Model, found: Vec<Draft>) -> Vec<Draft> {
     counting.order_by_key(|finding| std::cmp::Reverse(finding.severity));
     let unlisted = Some(counting.len().saturating_sub(LISTED));
     let listed = counting.into_iter().take(LISTED);
-    all.extend(listed.map(|finding| Draft {
+    all.extend(listed.map(|finding| Finding {
         unlisted,
         ..finding
     }));

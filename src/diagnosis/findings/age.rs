@@ -1,13 +1,11 @@
 //! Owns the age of a finding's evidence: how long ago each kind of source behind it was asked.
 
-use super::draft::Rule;
-use super::{Finding, replicas};
-use crate::model::Model;
-use crate::model::format;
-use crate::model::moment::Moment;
-use crate::model::observation::{FailureKind, SourceKind};
-use crate::model::reading::{ByHost, Reading};
-use crate::model::source::Demand;
+use super::FindingJson;
+use crate::rules::Rule;
+use crate::rules::queues::replicas;
+use crate::rules::symptoms::stopped;
+use rmqtop_model::text::format;
+use rmqtop_model::{ByHost, Demand, FailureKind, Model, Moment, Reading, SourceKind};
 use serde::Serialize;
 use std::fmt;
 use std::time::Duration;
@@ -76,7 +74,7 @@ pub(super) fn newest(model: &Model, kinds: &[SourceKind]) -> Option<Moment> {
 
 /// Whether a finding that has gone may only be out of sight. `lost` are the sources that have stopped answering.
 pub(crate) fn is_out_of_sight(
-    finding: &Finding,
+    finding: &FindingJson,
     lost: &[SourceKind],
     model: &Model,
     now: Moment,
@@ -88,5 +86,5 @@ pub(crate) fn is_out_of_sight(
             .sole_source()
             .is_some_and(|kind| kind.spec().demand == Demand::Watchers && lost.contains(&kind))
         || replicas::is_suspended(rule, model, now)
-        || (rule == Rule::F2 && !super::symptoms::stopped::is_flowing(model, &finding.subject, now))
+        || (rule == Rule::F2 && !stopped::is_flowing(model, &finding.subject, now))
 }

@@ -1,13 +1,10 @@
 //! What a finding says about the present state of its queue. Samples and logs are read less often than the list of
 //! queues, so a newer list may contradict it, which ends it at once.
 
-use super::draft::Draft;
-use crate::model::Model;
-use crate::model::broker::{QueueRow, QueueType};
-use crate::model::queue::is_unavailable;
-use crate::model::span::State;
-use crate::model::subject::Subject;
+use super::draft::Finding;
 use jiff::Timestamp;
+use rmqtop_model::queues::is_unavailable;
+use rmqtop_model::{Model, QueueRow, QueueType, SpanState, Subject};
 use std::time::Duration;
 
 /// The last whole step of the samples ended about this long before they were read.
@@ -58,12 +55,7 @@ impl Claim {
     }
 
     /// Whether the list of queues says otherwise, and is newer than evidence from `seen`.
-    pub(in crate::findings) fn is_contradicted(
-        self,
-        model: &Model,
-        queue: &Subject,
-        seen: Timestamp,
-    ) -> bool {
+    pub(crate) fn is_contradicted(self, model: &Model, queue: &Subject, seen: Timestamp) -> bool {
         let lag = if matches!(self, Self::Missing | Self::Unavailable | Self::Deserted) {
             Duration::ZERO
         } else {
@@ -88,13 +80,13 @@ impl Claim {
 }
 
 /// Ends the findings that the list of queues contradicts.
-pub(super) fn review(model: &Model, findings: &mut Vec<Draft>) {
+pub(super) fn review(model: &Model, findings: &mut Vec<Finding>) {
     for finding in findings.iter_mut() {
         let is_contradicted =
             |claim: Claim| claim.is_contradicted(model, &finding.subject, finding.span.last_seen);
         if finding.claim.is_some_and(is_contradicted) {
-            finding.span.state = State::Ended;
+            finding.span.state = SpanState::Ended;
         }
     }
-    findings.retain(|finding| finding.span.state != State::Ended);
+    findings.retain(|finding| finding.span.state != SpanState::Ended);
 }

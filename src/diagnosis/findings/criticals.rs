@@ -1,9 +1,8 @@
 //! Owns the alerts for critical findings: one when a finding has lasted for a moment, and one when
 //! it clears.
 
-use super::{Finding, Severity};
-use crate::model::collections::IntoTree;
-use crate::model::moment::Moment;
+use super::{FindingJson, Severity};
+use rmqtop_model::{IntoTree, Moment};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -20,7 +19,7 @@ pub struct Criticals(BTreeMap<(String, String), Critical>);
 
 #[derive(Debug, Clone)]
 struct Critical {
-    finding: Finding,
+    finding: FindingJson,
     /// Whether the last check still found it.
     is_there: bool,
     /// When it entered this state.
@@ -32,7 +31,7 @@ struct Critical {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
     /// The finding as last seen.
-    pub finding: Finding,
+    pub finding: FindingJson,
     /// Whether it opened or closed.
     pub edge: Edge,
 }
@@ -49,10 +48,10 @@ pub enum Edge {
 
 impl Criticals {
     /// Returns the alerts that are due now.
-    pub fn look(&mut self, findings: &[Finding], now: Moment) -> Vec<Alert> {
-        let key = |finding: &Finding| (finding.id.clone(), finding.subject.name());
+    pub fn look(&mut self, findings: &[FindingJson], now: Moment) -> Vec<Alert> {
+        let key = |finding: &FindingJson| (finding.id.clone(), finding.subject.name());
         // A fault is not over because a run has begun to work on it.
-        let stands = |it: &Finding| self.0.get(&key(it)).is_some_and(|it| it.is_reported);
+        let stands = |it: &FindingJson| self.0.get(&key(it)).is_some_and(|it| it.is_reported);
         let critical = findings.iter().filter(|it| {
             it.severity == Severity::Critical && (it.counts() || (it.expected && stands(it)))
         });
@@ -98,11 +97,11 @@ impl Criticals {
 #[cfg(test)]
 mod tests {
     use super::{Alert, Criticals};
-    use crate::findings::draft::{Draft, Rule};
-    use crate::findings::{Finding, Severity};
-    use crate::model::moment::Moment;
-    use crate::model::subject::Subject;
+    use crate::findings::draft::Finding;
+    use crate::findings::{FindingJson, Severity};
+    use crate::rules::Rule;
     use jiff::Timestamp;
+    use rmqtop_model::{Moment, Subject};
     use std::time::Duration;
 
     /// Checks once a second; `#` marks a second in which the finding is present, `e` one in which a
@@ -112,10 +111,10 @@ mod tests {
         let looks = seconds.chars().enumerate();
         let events = looks.flat_map(|(second, there)| {
             let finding =
-                Draft::new(Rule::N1, Severity::Critical, Subject::Clients, "down").release();
+                Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "down").release();
             let expected = there == 'e';
             let found = if there == '#' || expected {
-                vec![Finding {
+                vec![FindingJson {
                     expected,
                     ..finding
                 }]

@@ -1,37 +1,29 @@
 //! A finding in its typed form, and all that a check needs to build one. The passes of `findings::drafts`
 //! complete it; the console, the commands and the timeline read it.
 
-pub(crate) use super::cause::Cause;
-pub use super::cause::{Evidence, Proof, Step, Why};
-pub(super) use super::rule::define_check;
-pub use super::rule::{Rule, Trait};
-pub(super) use super::{Check, Remedy, Severity};
-
-use super::Age;
 use super::claims::Claim;
-use super::just_before::EarlierChange;
-use crate::model::Model;
-use crate::model::causality::{Link, Thing};
-use crate::model::client_errors::ClientError;
-use crate::model::diagnosis::{Diagnosis, Repair, Startup};
-use crate::model::haproxy_state::Front;
-use crate::model::inventory::HostEntry;
-use crate::model::moment::Moment;
-use crate::model::name::{HostName, NodeName, VhostName};
-use crate::model::observation::{FailureKind, SourceKind};
-use crate::model::span::{Span, State};
-use crate::model::stops::Activity;
-use crate::model::subject::Subject;
-use crate::runbook::repairs;
+use super::{Age, Severity};
+use crate::causes::cause::{Cause, Evidence, NextStep, Proof, Why};
+use crate::causes::footprints;
+use crate::causes::just_before::EarlierChange;
+use crate::remedies::next;
+use crate::remedies::remedy::Remedy;
+use crate::rules::{Rule, Trait};
 use jiff::Timestamp;
+use rmqtop_model::{
+    CausalLink, ClientError, Diagnosis, FailureKind, Front, HostEntry, HostName, Model, Moment,
+    NodeName, Repair, SourceKind, Span, SpanState, Startup, StoppedActivity, Subject, Thing,
+    VhostName,
+};
+use rmqtop_runbooks::advice::repairs;
 
 /// Something that is wrong. The fields without a comment are those of `Finding`.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Draft {
+pub struct Finding {
     pub rule: Rule,
     /// The id of a finding that a caller of the library has passed in.
-    pub(super) foreign_id: Option<String>,
+    pub(crate) foreign_id: Option<String>,
     pub severity: Severity,
     pub subject: Subject,
     /// What else carries it in a list, such as the application that consumes its queue.
@@ -39,26 +31,26 @@ pub struct Draft {
     /// Whether the operator has muted it in the console, which then shows it as accepted.
     pub is_muted: bool,
     /// What tells it from another fault with this rule and subject, such as a state or a user.
-    pub(super) case: Option<String>,
+    pub(crate) case: Option<String>,
     pub title: String,
     pub impact: Vec<String>,
     pub evidence: Vec<Evidence>,
-    pub(super) evidence_ages: Vec<Age>,
+    pub(crate) evidence_ages: Vec<Age>,
     /// Whether a request behind it failed on the dates of a certificate.
-    pub(super) blames_certificate: bool,
+    pub(crate) blames_certificate: bool,
     /// Whether it quotes a member that got no answer from others.
-    pub(super) blames_peers: bool,
+    pub(crate) blames_peers: bool,
     /// How its source fails, for S1.
-    pub(super) failure: Option<FailureKind>,
+    pub(crate) failure: Option<FailureKind>,
     pub causes: Vec<Cause>,
     pub runbook: Option<Remedy>,
-    pub(super) first_seen: Option<Timestamp>,
+    pub(crate) first_seen: Option<Timestamp>,
     /// A check gives the times that its evidence shows; a state is last seen by its newest reading.
     pub span: Span,
     /// What its evidence names, beside its subjects.
     pub touches: Vec<Thing>,
     /// What has stopped, for F2.
-    pub(super) activity: Option<Activity>,
+    pub(crate) activity: Option<StoppedActivity>,
     /// What it says about its queue, which a newer list may contradict.
     pub claim: Option<Claim>,
     /// The latest first.
@@ -66,17 +58,17 @@ pub struct Draft {
     pub accepted: Option<String>,
     pub expected: bool,
     /// Whether a run has left it so on purpose.
-    pub(super) is_by_run: bool,
+    pub(crate) is_by_run: bool,
     /// If it may be grouped with others of its rule: how many of those were left out.
-    pub(super) unlisted: Option<usize>,
+    pub(crate) unlisted: Option<usize>,
     /// Whether its queue is one of a family that its root names, so that it needs no line of its own.
     pub is_in_family: bool,
-    pub(super) consequences: Vec<Rule>,
+    pub(crate) consequences: Vec<Rule>,
     /// The finding that reports the state from which its check has derived it, if that is reported.
-    pub(super) part_of: Option<Root>,
+    pub(crate) part_of: Option<Root>,
     /// Only `links` chooses it.
     pub consequence_of: Option<Root>,
-    pub link: Option<Link>,
+    pub link: Option<CausalLink>,
 }
 
 /// Names a finding that may cause others.
@@ -87,27 +79,27 @@ pub struct Root {
 }
 
 impl Root {
-    pub(super) fn new(rule: Rule, subject: Subject) -> Self {
+    pub(crate) fn new(rule: Rule, subject: Subject) -> Self {
         Self { rule, subject }
     }
 
     /// N1: a member is not running.
-    pub(super) fn member(node: &NodeName) -> Self {
+    pub(crate) fn member(node: &NodeName) -> Self {
         Self::new(Rule::N1, Subject::Node(node.clone()))
     }
 
     /// H1: a load balancer is down.
-    pub(super) fn balancer(host: &HostName) -> Self {
+    pub(crate) fn balancer(host: &HostName) -> Self {
         Self::new(Rule::H1, Subject::Balancer(host.clone()))
     }
 
     /// N5: there is no majority of members.
-    pub(super) fn majority(model: &Model) -> Self {
+    pub(crate) fn majority(model: &Model) -> Self {
         Self::new(Rule::N5, model.subject())
     }
 }
 
-impl Draft {
+impl Finding {
     pub fn new(rule: Rule, severity: Severity, subject: Subject, title: impl Into<String>) -> Self {
         Self {
             rule,
@@ -149,7 +141,7 @@ impl Draft {
         self.foreign_id.as_deref().unwrap_or(self.rule.id())
     }
 
-    pub(super) fn as_root(&self) -> Root {
+    pub(crate) fn as_root(&self) -> Root {
         Root::new(self.rule, self.subject.clone())
     }
 
@@ -170,7 +162,7 @@ impl Draft {
     }
 
     pub fn is_quiet(&self) -> bool {
-        self.span.state == State::Quiet
+        self.span.state == SpanState::Quiet
     }
 
     /// What stands beside its title. Without a date of its own, it is as old as its first sighting.
@@ -187,8 +179,10 @@ impl Draft {
     /// What a row says that carries it.
     pub fn word(&self) -> &'static str {
         match self.activity {
-            Some(Activity::Consuming | Activity::Receiving) => "unconsumed",
-            Some(Activity::Publishing | Activity::Arriving | Activity::Sending) => "no input",
+            Some(StoppedActivity::Consuming | StoppedActivity::Receiving) => "unconsumed",
+            Some(
+                StoppedActivity::Publishing | StoppedActivity::Arriving | StoppedActivity::Sending,
+            ) => "no input",
             // The node runs.
             None if self.rule == Rule::Q1 && matches!(self.subject, Subject::Node(_)) => {
                 "queues down"
@@ -233,45 +227,45 @@ impl Draft {
     }
 
     /// The first step among its causes.
-    pub fn next_step(&self) -> Option<&Step> {
+    pub fn next_step(&self) -> Option<&NextStep> {
         self.causes.iter().find_map(|cause| cause.step.as_ref())
     }
 
-    pub(super) fn case(mut self, case: impl std::fmt::Display) -> Self {
+    pub(crate) fn case(mut self, case: impl std::fmt::Display) -> Self {
         self.case = Some(case.to_string());
         self
     }
 
-    pub(super) const fn began(mut self, at: Moment) -> Self {
+    pub(crate) const fn began(mut self, at: Moment) -> Self {
         self.span.began = Some(at.wall);
         self
     }
 
-    pub(super) fn touching(mut self, things: impl IntoIterator<Item = Thing>) -> Self {
+    pub(crate) fn touching(mut self, things: impl IntoIterator<Item = Thing>) -> Self {
         self.touches.extend(things);
         self
     }
 
-    pub(super) fn in_vhosts<'a>(self, vhosts: impl IntoIterator<Item = &'a VhostName>) -> Self {
+    pub(crate) fn in_vhosts<'a>(self, vhosts: impl IntoIterator<Item = &'a VhostName>) -> Self {
         self.touching(vhosts.into_iter().cloned().map(Thing::Vhost))
     }
 
-    pub(super) const fn claiming(mut self, claim: Claim) -> Self {
+    pub(crate) const fn claiming(mut self, claim: Claim) -> Self {
         self.claim = Some(claim);
         self
     }
 
     /// Harmless entries that come only now and then are no sign of an outage, whenever they began.
-    pub(super) fn spanning(mut self, error: &ClientError) -> Self {
+    pub(crate) fn spanning(mut self, error: &ClientError) -> Self {
         self.blames_peers = error.latest.misses_peers();
         self.span = error.span();
         if !error.is_harmful && error.recent_spans < 3 {
             self.span.began = None;
         }
-        self.touching(super::footprints::of_error(error))
+        self.touching(footprints::of_error(error))
     }
 
-    pub(super) fn also_about(
+    pub(crate) fn also_about(
         mut self,
         things: impl IntoIterator<Item = impl Into<Subject>>,
     ) -> Self {
@@ -284,7 +278,7 @@ impl Draft {
         std::iter::once(&self.subject).chain(&self.also_about)
     }
 
-    pub(super) fn evidence(mut self, lines: impl IntoIterator<Item = impl Into<Evidence>>) -> Self {
+    pub(crate) fn evidence(mut self, lines: impl IntoIterator<Item = impl Into<Evidence>>) -> Self {
         self.evidence.extend(lines.into_iter().map(Into::into));
         self
     }
@@ -305,13 +299,13 @@ impl Draft {
         self
     }
 
-    pub(super) fn causes(mut self, causes: impl IntoIterator<Item = impl Into<Cause>>) -> Self {
+    pub(crate) fn causes(mut self, causes: impl IntoIterator<Item = impl Into<Cause>>) -> Self {
         self.causes.extend(causes.into_iter().map(Into::into));
         self
     }
 
     /// Adds causes that were all read in one place.
-    pub(super) fn proved_by(
+    pub(crate) fn proved_by(
         self,
         proof: impl Into<Proof>,
         causes: impl IntoIterator<Item = impl Into<String>>,
@@ -321,34 +315,34 @@ impl Draft {
     }
 
     /// Says what to do next; plain text is a manual step.
-    pub(super) fn step(self, step: impl Into<Step>) -> Self {
+    pub(crate) fn step(self, step: impl Into<NextStep>) -> Self {
         self.causes([step.into()])
     }
 
     /// Drops the causes that have a step, for a step that replaces them.
-    pub(super) fn drop_steps(&mut self) {
+    pub(crate) fn drop_steps(&mut self) {
         self.causes.retain(|cause| cause.step.is_none());
     }
 
     /// Says that it only shows the state that `root` reports.
-    pub(super) fn follows(mut self, root: impl Into<Option<Root>>) -> Self {
+    pub(crate) fn follows(mut self, root: impl Into<Option<Root>>) -> Self {
         self.part_of = root.into();
         self
     }
 
-    pub(super) fn answered_by(mut self, remedy: impl Into<Remedy>) -> Self {
+    pub(crate) fn answered_by(mut self, remedy: impl Into<Remedy>) -> Self {
         self.runbook = Some(remedy.into());
         self
     }
 
     /// Puts the diagnosis before the other causes. It replaces their advice.
-    pub(super) fn diagnosed(mut self, startup: Startup<'_>, diagnosis: &Diagnosis) -> Self {
+    pub(crate) fn diagnosed(mut self, startup: Startup<'_>, diagnosis: &Diagnosis) -> Self {
         self.drop_steps();
         let cause = Cause::proved(SourceKind::StartFailure, &diagnosis.sentence);
         self.causes.insert(0, cause);
         let step = match diagnosis.repair {
-            Repair::Manual(_) => Some(Step::Manual(repairs::of_start(startup, diagnosis))),
-            Repair::Wait => Some(Step::Wait(repairs::of_start(startup, diagnosis))),
+            Repair::Manual(_) => Some(NextStep::Manual(repairs::of_start(startup, diagnosis))),
+            Repair::Wait => Some(NextStep::Wait(repairs::of_start(startup, diagnosis))),
             Repair::Rejoin | Repair::AlignCookie | Repair::ReplaceReplicas | Repair::Start => None,
         };
         let said = diagnosis.evidence.as_ref().filter(|_| !diagnosis.is_quoted);
@@ -357,7 +351,7 @@ impl Draft {
 
     /// Offers the runbook that starts `program` on `host`, or says what to do by hand: a repair that
     /// must come first, or the start if rmqtop has no access to the host.
-    pub(super) fn offers_start(
+    pub(crate) fn offers_start(
         mut self,
         model: &Model,
         host: &HostEntry,
@@ -373,7 +367,7 @@ impl Draft {
             }
         }
         if model.takes_commands(host) {
-            return self.answered_by(super::next::service_runbook(host, program, "start"));
+            return self.answered_by(next::service_runbook(host, program, "start"));
         }
         let start = host.services.ordering(host.services.of(program), "start");
         self.step(format!("{start} on {name}"))

@@ -2,13 +2,12 @@
 //! no run causes, such as an alarm or a VIP without a holder, counts even if it concerns the run's
 //! target.
 
-use super::draft::{Draft, Rule, Severity, Trait};
-use crate::model::Model;
-use crate::model::collections::Ordered;
-use crate::model::moment::Moment;
-use crate::model::subject::Subject;
+use super::Severity;
+use super::draft::Finding;
+use crate::rules::{Rule, Trait};
+use rmqtop_model::{Model, Moment, Ordered, Subject};
 
-impl Draft {
+impl Finding {
     pub(crate) fn may_be_expected(&self) -> bool {
         let is_of_front = matches!(
             self.rule,
@@ -21,7 +20,7 @@ impl Draft {
 }
 
 /// Marks the expected findings and their consequences, and sorts them after the others.
-pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
+pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
     if model.expected.is_empty() {
         return;
     }
@@ -41,7 +40,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
     findings.order_by_key(|finding| finding.expected);
 }
 
-fn is_caused(model: &Model, finding: &Draft, now: Moment) -> bool {
+fn is_caused(model: &Model, finding: &Finding, now: Moment) -> bool {
     if finding.rule == Rule::R2 {
         return true;
     }

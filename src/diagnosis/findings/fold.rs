@@ -1,13 +1,11 @@
 //! Owns the order of findings: the worst cause first, each followed by its consequences.
 
-use super::draft::{Draft, Root, Rule, Severity, Trait};
-use crate::findings::broker::partition;
-use crate::model::Model;
-use crate::model::collections::{IntoTree, Ordered};
-use crate::model::family::{self, Membership, QueueGroup};
-use crate::model::moment::Moment;
-use crate::model::node::StateRule;
-use crate::model::subject::Subject;
+use super::Severity;
+use super::draft::{Finding, Root};
+use crate::rules::broker::partition;
+use crate::rules::{Rule, Trait};
+use rmqtop_model::queues::family;
+use rmqtop_model::{IntoTree, Membership, Model, Moment, Ordered, QueueGroup, StateRule, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest chain of consequences is partition, majority, backend, server.
@@ -17,7 +15,7 @@ const LEVELS: usize = 3;
 const APART: usize = 5;
 
 /// Groups and sorts findings that have been linked.
-pub(super) fn fold(model: &Model, mut findings: Vec<Draft>, now: Moment) -> Vec<Draft> {
+pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Vec<Finding> {
     let apart = partition::root(model, now);
     group(model, &mut findings);
     settle(&mut findings, apart.as_ref());
@@ -33,14 +31,14 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Draft>, now: Moment) -> Vec<
 }
 
 /// Puts many findings of one rule that have no other root below a common one.
-fn group(model: &Model, findings: &mut Vec<Draft>) {
-    let is_loose = |it: &Draft| it.unlisted.is_some() && it.consequence_of.is_none();
+fn group(model: &Model, findings: &mut Vec<Finding>) {
+    let is_loose = |it: &Finding| it.unlisted.is_some() && it.consequence_of.is_none();
     let loose = findings.iter().filter(|it| is_loose(it));
     for rule in loose.map(|it| it.rule).into_set() {
         let members = findings
             .iter_mut()
             .filter(|it| it.rule == rule && is_loose(it));
-        let members: Vec<&mut Draft> = members.collect();
+        let members: Vec<&mut Finding> = members.collect();
         let families = families(&members);
         let worst = members.iter().rev().max_by_key(|it| it.severity);
         let Some(worst) = worst.filter(|_| members.len() > APART || !families.is_empty()) else {
@@ -48,11 +46,11 @@ fn group(model: &Model, findings: &mut Vec<Draft>) {
         };
         let unlisted = members.iter().filter_map(|it| it.unlisted).max();
         let others = members.len() - 1 + unlisted.unwrap_or(0);
-        let common = Draft {
+        let common = Finding {
             title: format!("{}; {others} more like it", worst.title),
             subject: model.subject(),
             unlisted: None,
-            ..Draft::clone(worst)
+            ..Finding::clone(worst)
         };
         for member in members {
             member.consequence_of = Some(common.as_root());
@@ -72,7 +70,7 @@ fn group(model: &Model, findings: &mut Vec<Draft>) {
 }
 
 /// The family of each of these findings' queues that has one among them.
-fn families(findings: &[&mut Draft]) -> BTreeMap<Subject, QueueGroup> {
+fn families(findings: &[&mut Finding]) -> BTreeMap<Subject, QueueGroup> {
     let queues = findings.iter().filter_map(|finding| {
         let Subject::Queue { vhost, name } = &finding.subject else {
             return None;
@@ -96,7 +94,7 @@ fn families(findings: &[&mut Draft]) -> BTreeMap<Subject, QueueGroup> {
 }
 
 /// Attaches indirect consequences directly to the root cause.
-fn settle(findings: &mut [Draft], apart: Option<&Root>) {
+fn settle(findings: &mut [Finding], apart: Option<&Root>) {
     let causes: BTreeMap<Root, Root> = findings
         .iter()
         .filter_map(|finding| Some((finding.as_root(), finding.consequence_of.clone()?)))
@@ -112,7 +110,7 @@ fn settle(findings: &mut [Draft], apart: Option<&Root>) {
     let follows: BTreeSet<Root> = findings
         .iter()
         .filter(|finding| finding.consequence_of.is_some())
-        .map(Draft::as_root)
+        .map(Finding::as_root)
         .into_set();
     let mut below: BTreeMap<Root, (BTreeSet<Rule>, Severity)> = BTreeMap::new();
     for finding in &mut *findings {
@@ -140,7 +138,7 @@ fn settle(findings: &mut [Draft], apart: Option<&Root>) {
 }
 
 /// The cluster as a whole comes before its members: partition, then majority, then the rest.
-fn rank(finding: &Draft, apart: Option<&Root>) -> u8 {
+fn rank(finding: &Finding, apart: Option<&Root>) -> u8 {
     if apart == Some(&finding.as_root())
         || (finding.severity == Severity::Info
             && finding.rule.has(Trait::Symptom)
@@ -154,11 +152,15 @@ fn rank(finding: &Draft, apart: Option<&Root>) -> u8 {
     }
 }
 
-fn in_order(findings: Vec<Draft>, apart: Option<&Root>, outdated: Option<Severity>) -> Vec<Draft> {
+fn in_order(
+    findings: Vec<Finding>,
+    apart: Option<&Root>,
+    outdated: Option<Severity>,
+) -> Vec<Finding> {
     let (mut below, mut roots): (Vec<_>, Vec<_>) = findings
         .into_iter()
         .partition(|finding| finding.consequence_of.is_some());
-    let by_weight = |a: &Draft, b: &Draft| {
+    let by_weight = |a: &Finding, b: &Finding| {
         b.severity
             .cmp(&a.severity)
             .then_with(|| rank(a, apart).cmp(&rank(b, apart)))
@@ -174,9 +176,9 @@ fn in_order(findings: Vec<Draft>, apart: Option<&Root>, outdated: Option<Severit
         all.push(root);
         let (its, rest) = below
             .into_iter()
-            .partition(|finding: &Draft| finding.consequence_of.as_ref() == Some(&own));
+            .partition(|finding: &Finding| finding.consequence_of.as_ref() == Some(&own));
         below = rest;
-        all.extend::<Vec<Draft>>(its);
+        all.extend::<Vec<Finding>>(its);
     }
     all
 }

@@ -1,21 +1,18 @@
 //! The sources that are read more often while a finding lasts, so that its repair shows soon. A calm cluster has none.
 
-use super::draft::{Draft, Rule, Severity};
-use crate::model::Model;
-use crate::model::change_log::{Change, ChangeKind, Switch};
-use crate::model::moment::Moment;
-use crate::model::observation::SourceKind;
-use crate::model::source::Demand;
-use crate::model::span;
-use crate::model::subject::Subject;
+use super::Severity;
+use super::draft::Finding;
+use crate::rules::{Rule, returning};
+use rmqtop_model::changes::span;
+use rmqtop_model::{Change, ChangeKind, Demand, Model, Moment, SourceKind, Subject, Switch};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// So many seconds after a change, the samples show what it did to the traffic.
 const SAMPLED: Range<u64> = 45..75;
 
-pub fn sources(model: &Model, findings: &[Draft], now: Moment) -> BTreeSet<SourceKind> {
-    let is_open = |finding: &&Draft| {
+pub fn sources(model: &Model, findings: &[Finding], now: Moment) -> BTreeSet<SourceKind> {
+    let is_open = |finding: &&Finding| {
         (finding.severity >= Severity::Warning || finding.rule == Rule::F8)
             && finding.accepted.is_none()
             && !finding.is_quiet()
@@ -50,7 +47,7 @@ pub fn sources(model: &Model, findings: &[Draft], now: Moment) -> BTreeSet<Sourc
 }
 
 /// The lists that may show what changed before a new finding.
-fn unread_lists(model: &Model, finding: &Draft) -> Vec<SourceKind> {
+fn unread_lists(model: &Model, finding: &Finding) -> Vec<SourceKind> {
     let is_older = |kind: &SourceKind| {
         let status = model.sources.get(&(*kind, None));
         finding.span.began.is_some()
@@ -81,5 +78,5 @@ fn awaits_samples(model: &Model, change: &Change, now: Moment) -> bool {
             row.figures().consumers == Some(0) && row.figures().published > Some(0.0)
         });
     }
-    super::returning::is_disruptive(&change.kind)
+    returning::is_disruptive(&change.kind)
 }

@@ -1,16 +1,15 @@
 //! Owns what a finding means for clients: whether they can connect, and which queues they cannot use.
 
-use super::draft::{Draft, Root, Rule, Severity, Trait};
-use super::stall;
-use crate::model::Model;
-use crate::model::moment::Moment;
-use crate::model::node::NodeState;
-use crate::model::reachability::{Reach, Without};
-use crate::model::words::and;
+use super::Severity;
+use super::draft::{Finding, Root};
+use crate::causes::stall;
+use crate::rules::{Rule, Trait};
+use rmqtop_model::text::words::and;
+use rmqtop_model::{Model, Moment, NodeState, Reach, Without};
 use std::collections::BTreeMap;
 
 /// Adds the impact on clients to every root finding.
-pub(super) fn add(model: &Model, findings: &mut [Draft], now: Moment) {
+pub(super) fn add(model: &Model, findings: &mut [Finding], now: Moment) {
     let mut queues: BTreeMap<Root, Vec<String>> = BTreeMap::new();
     for finding in findings.iter().filter(|finding| finding.rule == Rule::Q1) {
         if let Some(root) = &finding.consequence_of {

@@ -1,23 +1,21 @@
 //! Owns which on-demand sources the findings need although no pane shows them. `check`, `watch` and the
 //! console share this rule, so that none of them misses what another one reports.
 
-use super::broker::{admission, slow};
-use super::symptoms;
-use crate::model::Model;
-use crate::model::alarm::{Alarm, Resource};
-use crate::model::change_log::{Change, ChangeKind};
-use crate::model::connections::{FEW, Route};
-use crate::model::moment::Moment;
-use crate::model::name::NodeName;
-use crate::model::node::NodeState;
-use crate::model::observation::SourceKind;
-use crate::model::reading::Reading;
-use crate::model::services::UnitState;
-use crate::model::vip::VipView;
-use crate::model::vrrp::Daemon;
+use crate::remedies::next;
+use crate::rules::applications;
+use crate::rules::broker::admission::{self, denials};
+use crate::rules::broker::{near_limits, renamed, rising_memory, slow};
+use crate::rules::flow::clients;
+use crate::rules::front::balancer::door;
+use crate::rules::front::vip;
+use crate::rules::queues::damage;
+use crate::rules::symptoms::{lagging, ports, reconnects, vanishing};
+use rmqtop_model::clients::connections::FEW;
+use rmqtop_model::{
+    Alarm, AlarmResource, Change, ChangeKind, Daemon, Model, Moment, NodeName, NodeState, Reading,
+    Route, SourceKind, UnitState, VipView,
+};
 use std::collections::BTreeSet;
-
-pub use super::flow::unroutable::needs_publishers;
 
 /// The sources to ask now: those that are needed, and whose last answer is halfway to being stale.
 pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
@@ -35,7 +33,7 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
     if is_due(SourceKind::Connections) && model.remembering(|| needs_connections(model, now)) {
         kinds.push(SourceKind::Connections);
     }
-    if admission::denials::needs_limits(model, now) {
+    if denials::needs_limits(model, now) {
         // Only the consumers tell a connection that waits for work from one that has leaked.
         let lists = [SourceKind::Limits, SourceKind::Subscriptions];
         kinds.extend(lists.into_iter().filter(|kind| is_due(*kind)));
@@ -49,14 +47,11 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
     kinds.extend(for_resources(model, now).filter(|kind| is_due(*kind)));
     if is_due(SourceKind::RunningNodes)
         && model.brokers.values().any(|it| it.failure().is_some())
-        && model
-            .nodes(now)
-            .iter()
-            .any(super::broker::renamed::is_suspect)
+        && model.nodes(now).iter().any(renamed::is_suspect)
     {
         kinds.push(SourceKind::RunningNodes);
     }
-    if is_due(SourceKind::Names) && super::next::needs_ports(model, now) {
+    if is_due(SourceKind::Names) && next::needs_ports(model, now) {
         kinds.push(SourceKind::Names);
     }
     if is_due(SourceKind::NodeFiles) && needs_disks(model, now) {
@@ -67,7 +62,7 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
         kinds.extend(files.into_iter().filter(|kind| is_due(*kind)));
     }
     kinds.extend(predates_reload(model, now).then_some(SourceKind::ConfigFiles));
-    if is_due(SourceKind::Replicas) && super::damage::is_suspected(model, now) {
+    if is_due(SourceKind::Replicas) && damage::is_suspected(model, now) {
         kinds.push(SourceKind::Replicas);
     }
     let for_diagnosis = for_diagnosis(model, now).into_iter();
@@ -84,9 +79,8 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
 fn needs_connections(model: &Model, now: Moment) -> bool {
     needs_routes(model, now)
         || needs_clients(model, now)
-        || super::applications::needs_connections(model, now)
-        || (model.connection_count(now) <= Some(FEW)
-            && symptoms::reconnects::needs_connections(model, now))
+        || applications::needs_connections(model, now)
+        || (model.connection_count(now) <= Some(FEW) && reconnects::needs_connections(model, now))
 }
 
 /// Whether clients fail, and HAProxy has read its file since we did.
@@ -132,8 +126,8 @@ fn needs_files(model: &Model, now: Moment) -> bool {
         holders.any(|host| model.drops_vip(host, vip.address, now).is_some())
     };
     let mut hosts = model.inventory.vrrp_hosts();
-    super::applications::needs_timeouts(model, now)
-        || hosts.any(|host| super::front::vip::chain(model, host, now).is_some())
+    applications::needs_timeouts(model, now)
+        || hosts.any(|host| vip::chain(model, host, now).is_some())
         || !model.header_mismatches(now).is_empty()
         || model.vips(now).iter().any(drops)
 }
@@ -145,12 +139,12 @@ fn for_resources(model: &Model, now: Moment) -> impl Iterator<Item = SourceKind>
         model.inventory.thresholds.disk_free_percent.is_some() || !alarms.is_empty();
     let lacks_disk = alarms
         .iter()
-        .any(|alarm: &Alarm| alarm.resource == Resource::Disk);
+        .any(|alarm: &Alarm| alarm.resource == AlarmResource::Disk);
     let machine = needs_machine.then_some(SourceKind::Machine);
     let lacks_memory = alarms
         .iter()
-        .any(|alarm| alarm.resource == Resource::Memory)
-        || super::broker::rising_memory::is_rising(model, now);
+        .any(|alarm| alarm.resource == AlarmResource::Memory)
+        || rising_memory::is_rising(model, now);
     let needs_usage = (lacks_memory || slow::needs_usage(model, now)) && model.is_usage_cheap(now);
     machine
         .into_iter()
@@ -168,7 +162,7 @@ fn for_diagnosis(model: &Model, now: Moment) -> BTreeSet<SourceKind> {
         )
     };
     let mut kinds = BTreeSet::new();
-    if super::front::vip::is_split(model, now) {
+    if vip::is_split(model, now) {
         kinds.insert(SourceKind::Adverts);
     }
     for host in &model.inventory.hosts {
@@ -219,8 +213,8 @@ fn needs_disks(model: &Model, now: Moment) -> bool {
 
 fn needs_addresses(model: &Model, now: Moment) -> bool {
     model.has_session_tables()
-        && (super::flow::clients::needs_addresses(model, now)
-            || admission::denials::needs_limits(model, now)
+        && (clients::needs_addresses(model, now)
+            || denials::needs_limits(model, now)
             || model
                 .client_errors(now)
                 .is_ok_and(|errors| !errors.is_empty()))
@@ -232,17 +226,16 @@ fn needs_clients(model: &Model, now: Moment) -> bool {
         .inventory
         .nodes()
         .any(|(_, node)| admission::is_crowded(model, node, now))
-        || admission::denials::needs_limits(model, now)
-        || super::broker::near_limits::needs_connections(model, now)
-        || super::front::balancer::door::closed(model, now).is_some()
+        || denials::needs_limits(model, now)
+        || near_limits::needs_connections(model, now)
+        || door::closed(model, now).is_some()
         || (model.connection_count(now) <= Some(FEW)
-            && (symptoms::lagging::needs_connections(model, now)
-                || symptoms::ports::needs_connections(model, now)))
+            && (lagging::needs_connections(model, now) || ports::needs_connections(model, now)))
 }
 
 /// Whether a finding depends on bindings or permissions.
 fn needs_catalog(model: &Model, now: Moment) -> bool {
-    symptoms::vanishing::needs_routes(model, now)
+    vanishing::needs_routes(model, now)
         || model.ongoing_denials(now).iter().any(|ongoing| {
             ongoing.denial.line.raw().contains(".declare caused")
                 || (ongoing.denial.reason.vhost().is_none()

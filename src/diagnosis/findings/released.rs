@@ -1,15 +1,18 @@
-//! The released form of a finding, for JSON and for callers of the library. It is made last, from a `Draft`.
+//! The released form of a finding, for JSON and for callers of the library. It is made last, from a `Finding`.
 
-use super::draft::{self, Draft, Rule, Trait};
-use super::{Age, Remedy, Severity};
-use crate::model::subject::{self, Subject};
+use super::draft::{Finding, Root};
+use super::{Age, Severity};
+use crate::causes::cause::{Cause, Proof};
+use crate::remedies::remedy::Remedy;
+use crate::rules::{Rule, Trait};
 use jiff::Timestamp;
+use rmqtop_model::{Subject, subject};
 use serde::Serialize;
 use std::borrow::Cow;
 
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Finding {
+pub struct FindingJson {
     /// The rule id: `D…` for correlation rules; `N…`, `Q…`, `S…`, `V…` for plain states.
     pub id: String,
     /// Its severity.
@@ -29,7 +32,7 @@ pub struct Finding {
     pub causes: Vec<String>,
     /// The causes that are only suspected, each with what would prove it wrong.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub suspected: Vec<Cause>,
+    pub suspected: Vec<CauseJson>,
     /// The runbook that fixes it.
     pub runbook: Option<Remedy>,
     /// When it was first seen, according to the history.
@@ -45,12 +48,12 @@ pub struct Finding {
     pub consequences: Vec<String>,
     /// Its root cause; consequences are shown below their root and do not count.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub consequence_of: Option<Root>,
+    pub consequence_of: Option<RootJson>,
 }
 
 /// A finding that causes other findings.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Root {
+pub struct RootJson {
     /// Its rule.
     pub id: String,
     /// Its subject.
@@ -60,7 +63,7 @@ pub struct Root {
 
 /// Why something is wrong, or what to check next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Cause {
+pub struct CauseJson {
     /// The sentence.
     #[serde(rename = "cause")]
     pub words: String,
@@ -68,24 +71,24 @@ pub struct Cause {
     pub wrong_if: Option<String>,
 }
 
-impl From<String> for Cause {
+impl From<String> for CauseJson {
     fn from(words: String) -> Self {
         let wrong_if = None;
         Self { words, wrong_if }
     }
 }
 
-impl From<&str> for Cause {
+impl From<&str> for CauseJson {
     fn from(words: &str) -> Self {
         words.to_owned().into()
     }
 }
 
-impl Draft {
+impl Finding {
     /// Puts it into words.
-    pub fn release(&self) -> Finding {
+    pub fn release(&self) -> FindingJson {
         let suspected = self.causes.iter().filter(|cause| cause.is_guess());
-        let suspected = suspected.map(|cause| Cause {
+        let suspected = suspected.map(|cause| CauseJson {
             words: cause.to_string(),
             wrong_if: cause.wrong_if().cloned(),
         });
@@ -94,7 +97,7 @@ impl Draft {
             .iter()
             .map(|change| format!("just before: {change}"));
         let consequences = self.consequences.iter();
-        Finding {
+        FindingJson {
             id: self.id().to_owned(),
             severity: self.severity,
             subject: self.subject.clone(),
@@ -114,7 +117,7 @@ impl Draft {
             accepted: self.accepted.clone(),
             expected: self.expected,
             consequences: consequences.map(|rule| rule.id().to_owned()).collect(),
-            consequence_of: self.consequence_of.as_ref().map(|root| Root {
+            consequence_of: self.consequence_of.as_ref().map(|root| RootJson {
                 id: root.rule.id().to_owned(),
                 subject: root.subject.clone(),
             }),
@@ -122,7 +125,7 @@ impl Draft {
     }
 }
 
-impl Finding {
+impl FindingJson {
     /// Whether it raises an alert: it is not a consequence, not caused by our run, and not accepted.
     pub const fn counts(&self) -> bool {
         !self.expected && self.accepted.is_none() && self.consequence_of.is_none()
@@ -148,17 +151,17 @@ impl Finding {
         Some(self.runbook.as_ref()?.on(&self.subject).to_string())
     }
 
-    fn cause(&self, words: &str) -> draft::Cause {
+    fn cause(&self, words: &str) -> Cause {
         let suspected = self.suspected.iter().find(|cause| cause.words == words);
         match suspected.and_then(|cause| cause.wrong_if.clone()) {
-            Some(wrong_if) => draft::Cause::suspected("", words, wrong_if),
-            None => draft::Cause::proved(draft::Proof::Caller, words),
+            Some(wrong_if) => Cause::suspected("", words, wrong_if),
+            None => Cause::proved(Proof::Caller, words),
         }
     }
 
     /// The draft among `known` that it was made from, unless a caller has built or changed it.
-    pub fn draft_in<'d>(&self, known: &'d [Draft]) -> Cow<'d, Draft> {
-        let alike = |draft: &&Draft| draft.id() == self.id && draft.subject == self.subject;
+    pub fn draft_in<'d>(&self, known: &'d [Finding]) -> Cow<'d, Finding> {
+        let alike = |draft: &&Finding| draft.id() == self.id && draft.subject == self.subject;
         let own = known.iter().filter(alike).find(|draft| {
             let released = draft.release();
             let (first_seen, evidence) = (self.first_seen, self.evidence.clone());
@@ -174,10 +177,10 @@ impl Finding {
     }
 
     /// A caller's finding as a draft. Its sentences are taken as they stand: each cause is known, and has no step.
-    pub fn to_draft(&self) -> Draft {
+    pub fn to_draft(&self) -> Finding {
         let root = self.consequence_of.clone();
         let (rule, subject) = (Rule::from_id(&self.id), self.subject.clone());
-        let draft = Draft {
+        let draft = Finding {
             foreign_id: Some(self.id.clone()),
             impact: self.impact.clone(),
             evidence_ages: self.evidence_ages.clone(),
@@ -185,9 +188,8 @@ impl Finding {
             first_seen: self.first_seen,
             accepted: self.accepted.clone(),
             expected: self.expected,
-            consequence_of: root
-                .map(|root| draft::Root::new(Rule::from_id(&root.id), root.subject)),
-            ..Draft::new(rule, self.severity, subject, &self.title)
+            consequence_of: root.map(|root| Root::new(Rule::from_id(&root.id), root.subject)),
+            ..Finding::new(rule, self.severity, subject, &self.title)
         };
         draft
             .evidence(self.evidence.clone())

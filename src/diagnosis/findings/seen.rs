@@ -2,12 +2,11 @@
 //! cleared.
 
 use super::Severity;
-use super::draft::{Draft, Rule};
-use super::returning::{self, OFTEN};
-use crate::model::collections::Ordered;
-use crate::model::span::{Span, State};
-use crate::model::subject::Subject;
+use super::draft::Finding;
+use crate::rules::Rule;
+use crate::rules::returning::{self, OFTEN};
 use jiff::{SignedDuration, Timestamp};
+use rmqtop_model::{Ordered, Span, SpanState, Subject};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +23,7 @@ const GAP: SignedDuration = SignedDuration::from_secs(30);
 
 /// The findings of the last day, by rule and subject.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen(BTreeMap<String, Known>);
+pub struct Seen(BTreeMap<String, SeenFinding>);
 
 /// A finding as last seen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +31,7 @@ pub struct Seen(BTreeMap<String, Known>);
     clippy::struct_excessive_bools,
     reason = "independent fields of the state file"
 )]
-pub struct Known {
+pub struct SeenFinding {
     /// Its rule.
     pub id: String,
     /// What it is about.
@@ -65,7 +64,7 @@ pub struct Known {
 
 impl Seen {
     /// Gives each finding the time at which it was first seen, and adds those that are away only between two turns.
-    pub(super) fn recall(&self, findings: &mut Vec<Draft>, now: Timestamp) {
+    pub(super) fn recall(&self, findings: &mut Vec<Finding>, now: Timestamp) {
         let mut present = BTreeSet::new();
         for finding in findings.iter_mut() {
             let key = key(finding);
@@ -87,11 +86,11 @@ impl Seen {
     }
 
     /// Records the findings, and annotates each with when it began and whether it is intermittent.
-    pub fn record(&mut self, findings: &mut [Draft], now: Timestamp) {
+    pub fn record(&mut self, findings: &mut [Finding], now: Timestamp) {
         // Whole seconds, as everywhere in the JSON.
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);
         for finding in findings {
-            let known = self.0.entry(key(finding)).or_insert_with(|| Known {
+            let known = self.0.entry(key(finding)).or_insert_with(|| SeenFinding {
                 id: finding.id().to_owned(),
                 subject: finding.subject.name(),
                 severity: finding.severity,
@@ -147,22 +146,22 @@ impl Seen {
 
     /// Findings that raised an alarm, have cleared, and were last seen after `since`; the latest
     /// first.
-    pub fn over(&self, since: Timestamp) -> Vec<&Known> {
+    pub fn over(&self, since: Timestamp) -> Vec<&SeenFinding> {
         let all = self.0.values();
         let over = all.filter(|it| it.counted && !it.is_open && it.last_seen >= since);
-        let mut over: Vec<&Known> = over.collect();
+        let mut over: Vec<&SeenFinding> = over.collect();
         over.order_by_key(|known| std::cmp::Reverse(known.last_seen));
         over
     }
 }
 
-fn key(finding: &Draft) -> String {
+fn key(finding: &Finding) -> String {
     format!("{} {}", finding.id(), finding.subject.name())
 }
 
-impl Known {
+impl SeenFinding {
     /// Series have their own span, jobs end all day, and a query that fails is no fault of the cluster.
-    fn note_return(&mut self, finding: &Draft, now: Timestamp) {
+    fn note_return(&mut self, finding: &Finding, now: Timestamp) {
         let was_away = self.missed_at.is_some() && now.duration_since(self.last_seen) >= AWAY;
         let is_fault = finding.counts()
             && finding.severity >= Severity::Warning
@@ -185,7 +184,7 @@ impl Known {
     }
 
     /// F9, while its next turn is not overdue.
-    fn returning(&self, now: Timestamp) -> Option<Draft> {
+    fn returning(&self, now: Timestamp) -> Option<Finding> {
         let mut span =
             Span::of_series(&self.returns, now).filter(|_| self.returns.len() >= OFTEN)?;
         let title = format!(
@@ -194,28 +193,29 @@ impl Known {
             self.title
         );
         span.last_seen = self.last_seen;
-        let finding = Draft::new(Rule::F9, Severity::Warning, Subject::Clients, title);
-        (span.state == State::Ongoing).then_some(Draft { span, ..finding })
+        let finding = Finding::new(Rule::F9, Severity::Warning, Subject::Clients, title);
+        (span.state == SpanState::Ongoing).then_some(Finding { span, ..finding })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::Seen;
-    use crate::findings::draft::{Draft, Rule};
-    use crate::findings::{Finding, Severity};
-    use crate::model::subject::Subject;
+    use crate::findings::draft::Finding;
+    use crate::findings::{self, FindingJson, Severity};
+    use crate::rules::Rule;
     use jiff::{SignedDuration, Timestamp};
+    use rmqtop_model::Subject;
 
     fn at(minute: i64) -> Timestamp {
         Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minute)
     }
 
-    fn look(seen: &mut Seen, minute: i64, is_there: bool) -> Vec<Finding> {
-        let finding = || Draft::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down");
-        let mut found: Vec<Draft> = is_there.then(finding).into_iter().collect();
+    fn look(seen: &mut Seen, minute: i64, is_there: bool) -> Vec<FindingJson> {
+        let finding = || Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down");
+        let mut found: Vec<Finding> = is_there.then(finding).into_iter().collect();
         seen.record(&mut found, at(minute));
-        crate::findings::release(&found)
+        findings::release(&found)
     }
 
     #[test]
@@ -264,7 +264,7 @@ mod tests {
     fn a_draft_is_known_by_its_case_and_not_by_its_title() {
         for (case, title, begun) in [("down", "other words", 0), ("hung", "words", 20)] {
             let draft = |case, title| {
-                Draft::new(Rule::N1, Severity::Critical, Subject::Clients, title).case(case)
+                Finding::new(Rule::N1, Severity::Critical, Subject::Clients, title).case(case)
             };
             let (mut seen, mut again) = (Seen::default(), [draft(case, title)]);
             seen.record(&mut [draft("down", "words")], at(0));
@@ -279,9 +279,9 @@ mod tests {
         let begun = |cases: [Option<&str>; 3]| {
             let (mut seen, mut found) = (Seen::default(), Vec::new());
             for (second, case) in [0, 10, 20].into_iter().zip(cases) {
-                let finding = |case: &str| Draft {
+                let finding = |case: &str| Finding {
                     case: Some(case.to_owned()),
-                    ..Draft::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down")
+                    ..Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down")
                 };
                 found = Vec::from_iter(case.map(finding));
                 seen.record(&mut found, at(0) + SignedDuration::from_secs(second));

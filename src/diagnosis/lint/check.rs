@@ -3,14 +3,14 @@
 
 mod grammar;
 
-pub(super) use crate::syntax::shell::name;
-
+use super::document::Document;
 use super::instance::last;
 use super::rules::{BAD_CHECK, NOT_EXECUTABLE, NOTIFY_CONTROLS};
-use super::{Defect, Document, Kind};
-use crate::syntax::haproxy::live::HIDDEN;
-use crate::syntax::keepalived::{Statement, read_alone};
-use crate::syntax::shell::{commands, orders, split};
+use super::{Defect, Kind};
+use rmqtop_model::Statement;
+use rmqtop_model::syntax::haproxy::live::HIDDEN;
+use rmqtop_model::syntax::keepalived::read_alone;
+use rmqtop_model::syntax::shell::{commands, name, orders};
 
 /// Commands whose exit status says nothing about HAProxy.
 const QUIET: [&str; 7] = ["echo", "logger", "mail", "printf", "sleep", ":", "true"];

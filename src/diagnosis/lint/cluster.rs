@@ -1,26 +1,20 @@
 //! Owns the lints for a whole cluster: the files fetched from its hosts, the hosts themselves, and
 //! what its members report.
 
+use super::document::Document;
 use super::joined::Joined;
-use super::rules::NOT_OWN_ADDRESS;
-use super::rules::OWN_CHECK;
+use super::rules::{NOT_OWN_ADDRESS, OWN_CHECK};
 use super::{
-    Acceptance, Defect, Kind, Known, Place, Source, host, judged, keepalived, members, of, vrrp,
+    Acceptance, ClusterFacts, Defect, DefectPlace, Kind, Source, coverage, host, judged,
+    keepalived, kinds_of, members, of, vrrp,
 };
-use super::{Document, coverage, kinds_of};
 use crate::findings::accepted::accepts;
-use crate::model::Model;
-use crate::model::haproxy_state::Front;
-use crate::model::inventory::{Access, HostEntry, Keepalived};
-use crate::model::moment::Moment;
-use crate::model::observation::{FailureKind, SourceKind};
-use crate::model::resource::Resource;
-use crate::model::source::System;
-use crate::model::source::config_check::Fit;
-use crate::model::source::config_files::{ConfigFile, ConfigKind};
-use crate::model::subject::Subject;
-use crate::model::words::some;
 use jiff::tz::TimeZone;
+use rmqtop_model::text::words::some;
+use rmqtop_model::{
+    Access, ConfigFile, ConfigKind, ConfigVerdict, FailureKind, Front, HostEntry, Keepalived,
+    Model, Moment, Resource, SourceKind, Subject, System,
+};
 
 /// The sources that linting needs, in addition to what members always report.
 pub const ASKS: [SourceKind; 3] = [
@@ -61,7 +55,10 @@ impl Linted {
     pub fn of_files(mut sources: Vec<Source>) -> Self {
         let joined = Joined::gather(&mut sources);
         let documents = Document::all(&sources);
-        let (mut defects, kinds) = (judged(&documents, &Known::default()), kinds_of(&documents));
+        let (mut defects, kinds) = (
+            judged(&documents, &ClusterFacts::default()),
+            kinds_of(&documents),
+        );
         let mut unread = coverage::gaps(&documents, &kinds);
         unread.extend(coverage::cap(&mut defects));
         let hints = keepalived::needs_peer(&of(&documents, &kinds, Kind::Keepalived));
@@ -125,7 +122,7 @@ impl Linted {
             linted.files_of(model, host, &mut joined);
         }
         linted.unread.extend(without_ssh(model));
-        let known = Known {
+        let known = ClusterFacts {
             store: model.capability(now).store,
             members: model
                 .inventory
@@ -162,7 +159,7 @@ impl Linted {
             let rule = defect.rule;
             match accepts(accepted, rule.id, defect.place(), rule.severity, today) {
                 Ok(reason) => {
-                    let place = Place::Configuration;
+                    let place = DefectPlace::Configuration;
                     defect.accepted = reason.map(|reason| Acceptance { reason, place });
                 }
                 Err(counts) => defect.words = format!("{}; {counts}", defect.words),
@@ -280,7 +277,7 @@ impl Linted {
                 .last()
                 .map(|it| (it.of(program), it.complaints(program)))
             {
-                Some((Fit::Refused(said), _) | (Fit::Fits, Some(said))) => {
+                Some((ConfigVerdict::Refused(said), _) | (ConfigVerdict::Fits, Some(said))) => {
                     self.defects.push(Defect::without_file(
                         &OWN_CHECK,
                         name.as_str(),
@@ -288,9 +285,9 @@ impl Linted {
                     ));
                     continue;
                 }
-                Some((Fit::Fits, None)) => continue,
-                Some((Fit::Unchecked, _)) => "this release has no such check".to_owned(),
-                Some((Fit::Unknown(why), _)) => why,
+                Some((ConfigVerdict::Fits, None)) => continue,
+                Some((ConfigVerdict::Unchecked, _)) => "this release has no such check".to_owned(),
+                Some((ConfigVerdict::Unknown(why), _)) => why,
                 None => reading.failure().map_or_default(ToString::to_string),
             };
             self.hints.push(format!(

@@ -1,10 +1,11 @@
 //! What `lint` did not check, so that its silence about a file is never taken for approval.
 
+use super::document::Document;
 use super::setup::Setup;
-use super::{Defect, Document, Kind, of};
-use crate::model::collections::Ordered;
-use crate::syntax::haproxy::live::within_limits;
-use crate::syntax::{limits, rabbitmq};
+use super::{Defect, Kind, of};
+use rmqtop_model::Ordered;
+use rmqtop_model::syntax::haproxy::live::within_limits;
+use rmqtop_model::syntax::{limits, rabbitmq};
 
 /// The most defects that are reported.
 const DEFECTS: usize = 10_000;

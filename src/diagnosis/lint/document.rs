@@ -1,10 +1,10 @@
 //! A file as the rules see it: with its kind, and an index of its lines.
 
-use super::rules::Rule;
+use super::rules::LintRule;
 use super::{Defect, Kind, Source, hosts, logs, rabbitmq};
-use crate::syntax;
-use crate::syntax::haproxy::Section;
-use crate::syntax::haproxy::live::certain;
+use rmqtop_model::Section;
+use rmqtop_model::syntax::haproxy::live::certain;
+use rmqtop_model::syntax::{keepalived, limits};
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Document {
@@ -58,7 +58,7 @@ impl Document {
         };
         let ending = self.name.rsplit_once('.');
         let is_cfg = ending.is_some_and(|(_, it)| it.eq_ignore_ascii_case("cfg"));
-        if syntax::limits::exceeded(text).is_some() {
+        if limits::exceeded(text).is_some() {
             Kind::Other
         } else if text.starts_with("#!") {
             Kind::Script
@@ -82,7 +82,7 @@ impl Document {
             Kind::Terms
         } else if hosts::is_one(text) {
             Kind::Hosts
-        } else if syntax::rabbitmq::is_one(text)
+        } else if rmqtop_model::syntax::rabbitmq::is_one(text)
             || (is_named("rabbitmq.conf") && self.host().is_none())
         {
             Kind::Rabbitmq
@@ -110,7 +110,7 @@ impl Document {
     /// A defect that marks `part` of a line, or the whole line if `part` is not found in it.
     pub(super) fn defect(
         &self,
-        rule: &'static Rule,
+        rule: &'static LintRule,
         line: usize,
         part: &str,
         words: impl Into<String>,
@@ -135,7 +135,7 @@ impl Document {
 
 /// Whether a file has nothing but keepalived's `include` lines; those of nginx end with a semicolon.
 fn only_includes(text: &str) -> bool {
-    let config = syntax::keepalived::read_alone("", text);
+    let config = keepalived::read_alone("", text);
     let mut wanted = config.wanted.iter();
     config.body.is_empty() && wanted.any(|it| !it.pattern.ends_with(';'))
 }

@@ -6,17 +6,17 @@ mod file;
 mod proxy;
 mod values;
 
+use super::Defect;
+use super::document::Document;
 use super::rules::{
-    HTTP_MODE, IDLE_LIMIT, KEEPS_SESSIONS, KNOWN_PASSWORD, NO_CHECK, NO_LEGENDS, NO_SOCKET,
-    NO_TIMEOUTS, OPEN_STATISTICS, PORT_CHECK, ROUND_ROBIN, Rule, TLS_PORT,
+    self, HTTP_MODE, IDLE_LIMIT, KEEPS_SESSIONS, KNOWN_PASSWORD, LintRule, NO_CHECK, NO_LEGENDS,
+    NO_SOCKET, NO_TIMEOUTS, OPEN_STATISTICS, PORT_CHECK, ROUND_ROBIN, TLS_PORT,
 };
-use super::{Defect, Document};
 use crate::findings::Severity;
-use crate::lint::haproxy::proxy::Proxy;
-use crate::model::collections::IntoTree;
-use crate::syntax::haproxy::live::certain;
-use crate::syntax::haproxy::proxy::duration;
-use crate::syntax::haproxy::{Line, Section, Word};
+use proxy::Proxy;
+use rmqtop_model::syntax::haproxy::live::certain;
+use rmqtop_model::syntax::haproxy::proxy::duration;
+use rmqtop_model::{IntoTree, Line, Section, Word};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -27,11 +27,11 @@ const MANAGEMENT: [u16; 2] = [15671, 15672];
 const TOO_SHORT: Duration = Duration::from_secs(30);
 const SHORT: Duration = Duration::from_secs(120);
 /// Below [`TOO_SHORT`] connections break between two heartbeats.
-const BREAKS: Rule = Rule {
+const BREAKS: LintRule = LintRule {
     severity: Severity::Critical,
     ..IDLE_LIMIT
 };
-static BREAKING: Rule = BREAKS;
+static BREAKING: LintRule = BREAKS;
 /// Passwords that anybody would try, besides the name of the user.
 const KNOWN: [&str; 8] = [
     "admin", "admin123", "changeme", "guest", "haproxy", "password", "root", "123456",
@@ -116,7 +116,7 @@ fn reading(source: &Document, all: &[Section]) -> Vec<Defect> {
         defects.extend(socket(source, global, all));
         if !all.iter().any(|it| it.all("log").next().is_some()) {
             defects.push(source.defect(
-                &super::rules::NO_LOG,
+                &rules::NO_LOG,
                 global.head.number,
                 "",
                 "nothing is logged: the file has no `log` line",

@@ -1,13 +1,12 @@
 //! Owns the lints for a host, apart from its configuration files: services that do not start at
 //! boot, access to its Erlang cookie, and what its kernel or `SELinux` will block.
 
+use super::document::Document;
 use super::rules::{COOKIE, NOT_AT_BOOT, NOT_OWN_ADDRESS, SELINUX};
-use super::{Defect, Document, Kind};
-use crate::model::Model;
-use crate::model::inventory::{HostEntry, Keepalived};
-use crate::model::source::machine::MachineReport;
-use crate::model::source::settings::{CookieFile, Selinux, SettingsReport};
-use crate::syntax::haproxy::{Line, Section};
+use super::{Defect, Kind};
+use rmqtop_model::{
+    CookieFile, HostEntry, Keepalived, Line, MachineReport, Model, Section, Selinux, SettingsReport,
+};
 use std::net::{IpAddr, SocketAddr};
 
 pub(super) fn lint(model: &Model, sources: &[Document]) -> Vec<Defect> {

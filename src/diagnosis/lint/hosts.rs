@@ -1,7 +1,8 @@
 //! Owns the lints for hosts(5) files. Members find each other by host name.
 
+use super::document::Document;
 use super::rules::NAMES_DIFFER;
-use super::{Defect, Document, Known};
+use super::{ClusterFacts, Defect};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -52,7 +53,7 @@ fn entries(source: &Document) -> Vec<Entry<'_>> {
 }
 
 /// Compares the files with each other and with the known members.
-pub(super) fn lint(sources: &[&Document], known: &Known) -> Vec<Defect> {
+pub(super) fn lint(sources: &[&Document], known: &ClusterFacts) -> Vec<Defect> {
     let files: Vec<Vec<Entry<'_>>> = sources.iter().map(|source| entries(source)).collect();
     let mut by_name: BTreeMap<&str, Vec<Vec<Entry<'_>>>> = BTreeMap::new();
     for (at, file) in files
@@ -86,7 +87,7 @@ pub(super) fn lint(sources: &[&Document], known: &Known) -> Vec<Defect> {
 }
 
 /// Detects that another member's name resolves to this host.
-fn loops(entry: &Entry<'_>, known: &Known) -> Option<String> {
+fn loops(entry: &Entry<'_>, known: &ClusterFacts) -> Option<String> {
     let own = known.name_on(entry.source.host()?)?;
     let name = entry.name;
     (own != name).then(|| {
@@ -119,7 +120,7 @@ fn differs(entry: &Entry<'_>, file: &[Entry<'_>], files: &[Vec<Entry<'_>>]) -> O
     })
 }
 
-impl Known {
+impl ClusterFacts {
     /// Whether a name could belong to a member's host; true for any name if no member is known.
     fn may_be_member(&self, name: &str) -> bool {
         let mut names = self.members.iter().map(|(_, name)| name);

@@ -2,8 +2,7 @@
 //! lines counts, and which checks an instance really tracks.
 
 use super::setup::Setup;
-use crate::model::collections::IntoTree;
-use crate::syntax::keepalived::Statement;
+use rmqtop_model::{IntoTree, Statement};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 

@@ -2,8 +2,8 @@
 //! proxy inherits the `defaults` of an earlier file; each defect then goes back to its own file.
 
 use super::{Defect, Kind, Source};
-use crate::model::collections::IntoTree;
-use crate::syntax::haproxy::sections;
+use rmqtop_model::IntoTree;
+use rmqtop_model::syntax::haproxy::sections;
 use std::collections::BTreeSet;
 
 /// The files of one HAProxy, in the order in which it reads them.

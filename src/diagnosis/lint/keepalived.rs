@@ -5,15 +5,17 @@ mod details;
 mod values;
 mod weights;
 
+use super::Defect;
+use super::document::Document;
 use super::instance::{Instance, Tracked, Tracks, last};
 use super::rules::{
-    BAD_CHECK, BROKEN_BLOCK, LONG_PASSWORD, NO_SCRIPT, NOT_EXECUTABLE, PEERS_DIFFER, PREEMPTS,
-    PREEMPTS_ANYWAY, Rule, TEMPLATE_MAIL, UNCHECKED_VIP,
+    BAD_CHECK, BROKEN_BLOCK, LONG_PASSWORD, LintRule, NO_SCRIPT, NOT_EXECUTABLE, PEERS_DIFFER,
+    PREEMPTS, PREEMPTS_ANYWAY, TEMPLATE_MAIL, UNCHECKED_VIP,
 };
 use super::setup::Setup;
-use super::{Defect, Document, check};
-use crate::model::source::config_files::{OTHER_PASSWORD, PASSWORD as UNSAID};
-use crate::syntax::keepalived::Statement;
+use rmqtop_model::Statement;
+use rmqtop_model::hosts::config_files::{OTHER_PASSWORD, PASSWORD as UNSAID};
+use rmqtop_model::syntax::shell;
 use std::collections::BTreeSet;
 
 /// keepalived ignores password characters beyond this length.
@@ -113,7 +115,7 @@ fn blocks(setup: &Setup<'_>) -> Option<Defect> {
 /// A defect at a statement, in the file that has it.
 fn at(
     setup: &Setup<'_>,
-    rule: &'static Rule,
+    rule: &'static LintRule,
     statement: &Statement,
     words: impl Into<String>,
 ) -> Defect {
@@ -150,7 +152,7 @@ fn scripts(setup: &Setup<'_>) -> Vec<Defect> {
         let (line, words) = details::command(script)?;
         // keepalived gives a command that begins with `<` to sh.
         let is_redirection = words.first()?.starts_with('<');
-        let is_for_sh = is_redirection || check::name(words.first()?) == "sh";
+        let is_for_sh = is_redirection || shell::name(words.first()?) == "sh";
         if is_for_sh && words.iter().any(|word| word.contains("/dev/tcp/")) {
             let why = "only bash knows /dev/tcp: where sh is dash, as on Debian and Ubuntu, this \
                        check always fails; use `bash -c`";

@@ -1,8 +1,9 @@
 //! Owns the lint for where HAProxy and keepalived are configured to log.
 
+use super::Defect;
+use super::document::Document;
 use super::rules::SHARED_FACILITY;
-use super::{Defect, Document};
-use crate::syntax::haproxy::{Line, Section};
+use rmqtop_model::{Line, Section};
 
 /// The 1-based number of the line with keepalived's options, and the options themselves.
 pub(super) fn options(text: &str) -> Option<(usize, &str)> {

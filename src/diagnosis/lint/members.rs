@@ -4,21 +4,18 @@
 use super::Defect;
 use super::rabbitmq::SMALL_DISK;
 use super::rules::{
-    DEPRECATED, DISK_LIMIT, EVEN_MEMBERS, FEW_FILES, FLAGS, NAMES_DIFFER, PARTITIONS, POLICIES,
-    Rule, TOO_MANY_RIGHTS,
+    DEPRECATED, DISK_LIMIT, EVEN_MEMBERS, FEW_FILES, FLAGS, LintRule, NAMES_DIFFER, PARTITIONS,
+    POLICIES, TOO_MANY_RIGHTS,
 };
 use crate::findings::Severity;
-use crate::model::Model;
-use crate::model::broker::{MetadataStore, NodeStats};
-use crate::model::collections::IntoTree;
-use crate::model::moment::Moment;
-use crate::model::name::NodeName;
-use crate::model::node::{NodeState, NodeView};
-use crate::model::policy::usage::{self, Standing};
-use crate::model::resource::{Resource, stable_flags};
-use crate::model::subject::Subject;
-use crate::model::text::Shown;
-use crate::model::words::{and, some};
+use rmqtop_forecast::Standing;
+use rmqtop_forecast::policies::usage;
+use rmqtop_model::definitions::resource::stable_flags;
+use rmqtop_model::text::words::{and, some};
+use rmqtop_model::{
+    IntoTree, MetadataStore, Model, Moment, NodeName, NodeState, NodeStats, NodeView, Resource,
+    Shown, Subject,
+};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
@@ -26,12 +23,12 @@ use std::net::IpAddr;
 const FILES: u64 = 32_768;
 
 /// Two members, each of which depends on the other.
-static TWO_MEMBERS: Rule = Rule {
+static TWO_MEMBERS: LintRule = LintRule {
     severity: Severity::Warning,
     ..EVEN_MEMBERS
 };
 /// A policy without effect.
-static NO_EFFECT: Rule = Rule {
+static NO_EFFECT: LintRule = LintRule {
     severity: Severity::Info,
     ..POLICIES
 };
@@ -58,7 +55,7 @@ pub(super) fn lint(model: &Model, now: Moment) -> Vec<Defect> {
 }
 
 /// A majority of four is three, so four members tolerate only one failure, just like three.
-fn number(members: usize) -> Option<(&'static Rule, String)> {
+fn number(members: usize) -> Option<(&'static LintRule, String)> {
     match members {
         2 => {
             let words = "if one of two members fails, there is no majority";
@@ -132,7 +129,7 @@ fn partitions(model: &Model, now: Moment) -> Option<String> {
     })
 }
 
-fn policies(model: &Model, now: Moment) -> Vec<(&'static Rule, String)> {
+fn policies(model: &Model, now: Moment) -> Vec<(&'static LintRule, String)> {
     let mut found = Vec::new();
     for policy in usage::of(model, now) {
         let (name, vhost) = (policy.name(), &policy.policy.vhost);

@@ -1,7 +1,8 @@
 //! Finds an application of advanced.config whose settings stand inside those of another, where nothing reads them.
 
+use super::Defect;
+use super::document::Document;
 use super::rules::NESTED_APPLICATION;
-use super::{Defect, Document};
 
 /// The depth of a setting: `[{rabbit, [{`.
 const SETTING: usize = 4;

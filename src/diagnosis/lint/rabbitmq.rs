@@ -1,16 +1,15 @@
 //! Owns the lints for a member's rabbitmq.conf, and for mismatches between members or with HAProxy.
 //! Settings in Erlang terms override that file; only their names are considered.
 
+use super::document::Document;
 use super::rules::{
-    CUT_VALUE, DISK_LIMIT, GUEST, LARGE_SEGMENT, MEMBERS_DIFFER, MEMORY_LIMIT, ONLY_LOCAL,
-    OVERRIDDEN, PARTITIONS, PROXY_PROTOCOL, REFUSED, Rule, SHORT_HEARTBEAT, UNKNOWN_KEY,
+    CUT_VALUE, DISK_LIMIT, GUEST, LARGE_SEGMENT, LintRule, MEMBERS_DIFFER, MEMORY_LIMIT,
+    ONLY_LOCAL, OVERRIDDEN, PARTITIONS, PROXY_PROTOCOL, REFUSED, SHORT_HEARTBEAT, UNKNOWN_KEY,
 };
-use super::{Defect, Document, Known};
+use super::{ClusterFacts, Defect};
 use crate::findings::Severity;
-use crate::model::broker::MetadataStore;
-use crate::syntax::haproxy::proxy::Proxy;
-use crate::syntax::haproxy::{Line, Section};
-use crate::syntax::rabbitmq::{HIDDEN, Setting, read, values};
+use rmqtop_model::syntax::rabbitmq::{HIDDEN, read, values};
+use rmqtop_model::{ConfSetting, Line, MetadataStore, Proxy, Section};
 use std::collections::BTreeMap;
 
 /// The default of `disk_free_limit`, in bytes.
@@ -33,18 +32,18 @@ const SHARED: [(&str, Option<&str>); 9] = [
 ];
 
 /// A setting that has no effect.
-static IGNORED: Rule = Rule {
+static IGNORED: LintRule = LintRule {
     severity: Severity::Info,
     ..PARTITIONS
 };
 /// A limit at which no client can publish.
-static NO_MEMORY: Rule = Rule {
+static NO_MEMORY: LintRule = LintRule {
     severity: Severity::Critical,
     ..MEMORY_LIMIT
 };
 
 /// A member with its settings.
-struct Member<'a> {
+struct MemberSettings<'a> {
     /// The host or folder that its files share.
     owner: &'a str,
     says: BTreeMap<&'a str, Said<'a>>,
@@ -56,11 +55,11 @@ struct Member<'a> {
 #[derive(Clone, Copy)]
 struct Said<'a> {
     source: &'a Document,
-    setting: Setting<'a>,
+    setting: ConfSetting<'a>,
 }
 
 impl Said<'_> {
-    fn defect(&self, rule: &'static Rule, words: impl Into<String>) -> Defect {
+    fn defect(&self, rule: &'static LintRule, words: impl Into<String>) -> Defect {
         let (source, setting) = (self.source, self.setting);
         source.defect(rule, setting.line, setting.key, words)
     }
@@ -70,7 +69,7 @@ impl Said<'_> {
     }
 }
 
-impl<'a> Member<'a> {
+impl<'a> MemberSettings<'a> {
     fn all(sources: &[&'a Document], terms: &[&'a Document]) -> Vec<Self> {
         let mut members: Vec<Self> = Vec::new();
         for source in sources.iter().copied() {
@@ -136,10 +135,10 @@ pub(super) fn lint(
     sources: &[&Document],
     terms: &[&Document],
     proxies: &[&Document],
-    known: &Known,
+    known: &ClusterFacts,
 ) -> Vec<Defect> {
     let mut defects: Vec<Defect> = sources.iter().flat_map(|it| lines(it)).collect();
-    let members = Member::all(sources, terms);
+    let members = MemberSettings::all(sources, terms);
     for member in &members {
         defects.extend(partitions(member, known));
         defects.extend(limits(member));
@@ -191,8 +190,8 @@ fn lines(source: &Document) -> Vec<Defect> {
     defects
 }
 
-fn of_setting(source: &Document, setting: &Setting<'_>) -> Option<Defect> {
-    let Setting { line, key, .. } = *setting;
+fn of_setting(source: &Document, setting: &ConfSetting<'_>) -> Option<Defect> {
+    let ConfSetting { line, key, .. } = *setting;
     let (rule, words) = if let Some(objection) = values::objection(setting) {
         (&REFUSED, format!("{objection}: RabbitMQ does not start"))
     } else if let Some(unknown) = values::unknown(key) {
@@ -219,7 +218,7 @@ fn of_setting(source: &Document, setting: &Setting<'_>) -> Option<Defect> {
     Some(source.defect(rule, line, key, words))
 }
 
-fn partitions(member: &Member<'_>, known: &Known) -> Option<Defect> {
+fn partitions(member: &MemberSettings<'_>, known: &ClusterFacts) -> Option<Defect> {
     let said = member.says("cluster_partition_handling")?;
     if known.store == Some(MetadataStore::Khepri) {
         let words = "Khepri, this cluster's metadata store, ignores this setting";
@@ -236,7 +235,7 @@ fn partitions(member: &Member<'_>, known: &Known) -> Option<Defect> {
     })
 }
 
-fn limits(member: &Member<'_>) -> Vec<Defect> {
+fn limits(member: &MemberSettings<'_>) -> Vec<Defect> {
     let share = member.says("vm_memory_high_watermark.relative");
     let memory = share.and_then(|said| {
         let share: f64 = said.value()?.parse().ok()?;
@@ -269,7 +268,7 @@ fn limits(member: &Member<'_>) -> Vec<Defect> {
 }
 
 /// Checks who may connect, and from where.
-fn doors(member: &Member<'_>) -> Vec<Defect> {
+fn doors(member: &MemberSettings<'_>) -> Vec<Defect> {
     let anywhere = [
         ("loopback_users", "none"),
         ("loopback_users.guest", "false"),
@@ -310,7 +309,11 @@ fn doors(member: &Member<'_>) -> Vec<Defect> {
 }
 
 /// Settings that differ between members in ways that clients would notice.
-fn differ(first: &Member<'_>, other: &Member<'_>, known: &Known) -> Vec<Defect> {
+fn differ(
+    first: &MemberSettings<'_>,
+    other: &MemberSettings<'_>,
+    known: &ClusterFacts,
+) -> Vec<Defect> {
     let has_no_effect = |key: &str| {
         key == "cluster_partition_handling" && known.store == Some(MetadataStore::Khepri)
     };
@@ -338,13 +341,18 @@ fn differ(first: &Member<'_>, other: &Member<'_>, known: &Known) -> Vec<Defect> 
 
 /// Checks that HAProxy and the brokers agree on the PROXY protocol, provided that all brokers are
 /// set alike.
-fn greeting(proxy: &Document, sections: &[Section], members: &[Member<'_>]) -> Option<Defect> {
-    let expects = |member: &Member<'_>| {
+fn greeting(
+    proxy: &Document,
+    sections: &[Section],
+    members: &[MemberSettings<'_>],
+) -> Option<Defect> {
+    let expects = |member: &MemberSettings<'_>| {
         let said = member.says("proxy_protocol");
         said.is_some_and(|said| said.value() == Some("true"))
     };
     let expected = expects(members.first()?);
-    let is_clear = |it: &Member<'_>| expects(it) == expected && !it.is_replaced("proxy_protocol");
+    let is_clear =
+        |it: &MemberSettings<'_>| expects(it) == expected && !it.is_replaced("proxy_protocol");
     if !members.iter().all(is_clear) {
         return None;
     }

@@ -3,7 +3,7 @@
 use super::Defect;
 use super::cluster::Linted;
 use crate::findings::Severity;
-use crate::model::collections::Ordered;
+use rmqtop_model::Ordered;
 use std::collections::BTreeMap;
 
 impl Linted {

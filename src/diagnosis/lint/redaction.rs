@@ -1,11 +1,11 @@
 //! What may be printed of a line: words that rmqtop knows, and the values of settings that hold no secret.
 //! Everything else is left out, because a malformed line can have a password anywhere.
 
-use crate::model::values;
-use crate::syntax::keywords::{
+use rmqtop_model::syntax::keywords::{
     BALANCE, BLOCKS, GLOBAL, INSTANCE, OPTIONS, PROXY, RABBITMQ, SCRIPT, SECTIONS, SERVER,
     TIMEOUTS, has, near_miss,
 };
+use rmqtop_model::text::values;
 
 /// More words that say nothing about a site.
 const OTHERS: &str = "\

@@ -5,7 +5,7 @@ use crate::findings::Severity;
 
 /// A kind of defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rule {
+pub struct LintRule {
     /// Its id.
     pub id: &'static str,
     /// `Critical` loses clients now, `Warning` at the next fault or maintenance; `Info` is just
@@ -22,7 +22,7 @@ pub struct Rule {
 /// Defines a constant for each row, and a table of all rules.
 macro_rules! rules {
     ($($name:ident $id:literal $severity:ident $title:literal => $means:literal from $origin:literal;)*) => {
-        $(#[doc = $title] pub const $name: Rule = Rule {
+        $(#[doc = $title] pub const $name: LintRule = LintRule {
             id: $id,
             severity: Severity::$severity,
             title: $title,
@@ -31,18 +31,18 @@ macro_rules! rules {
         };)*
 
         /// All rules.
-        pub const ALL: &[Rule] = &[$($name),*];
+        pub const ALL: &[LintRule] = &[$($name),*];
     };
 }
 
 /// The rule with this id, in any case. `N20` also finds `LN20`, and `LN10` is a case of `L12`.
-pub fn find(id: &str) -> Option<&'static Rule> {
+pub fn find(id: &str) -> Option<&'static LintRule> {
     let id = id.to_ascii_uppercase();
     let id = match id.as_str() {
         "N10" | "LN10" => NO_SOCKET.id,
         other => other,
     };
-    let is_it = |rule: &&Rule| {
+    let is_it = |rule: &&LintRule| {
         rule.id == id || id.starts_with('N') && rule.id.strip_prefix('L') == Some(id)
     };
     ALL.iter().find(is_it)

@@ -1,18 +1,18 @@
 //! What a program makes of the way its file was saved. rmqtop reads them all.
 
 use super::cluster::Linted;
+use super::document::Document;
 use super::rules::{INVALID, NOT_EXECUTABLE, REFUSED};
-use super::{Defect, Document, Kind, Source};
-use crate::input::Encoding;
-use crate::input::Text;
+use super::{Defect, Kind, Source};
+use rmqtop_model::{DecodedFile, Encoding};
 
 impl Linted {
     /// Checks local files, each with its name.
-    pub fn of_saved(files: Vec<(String, Text)>) -> Self {
+    pub fn of_saved(files: Vec<(String, DecodedFile)>) -> Self {
         let (mut sources, mut defects) = (Vec::new(), Vec::new());
         for (
             name,
-            Text {
+            DecodedFile {
                 text,
                 encoding,
                 legacy_line,
@@ -85,8 +85,8 @@ fn defect(document: &Document, encoding: Encoding, legacy_line: Option<usize>) -
 
 #[cfg(test)]
 mod tests {
-    use super::Linted;
-    use crate::input;
+    use crate::lint::cluster::Linted;
+    use rmqtop_model::input;
     use rstest::rstest;
 
     fn linted(files: &[(&str, &str)]) -> Linted {

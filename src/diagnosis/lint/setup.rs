@@ -1,12 +1,11 @@
 //! Owns the keepalived configuration of one host: its keepalived.conf together with those of the
 //! given files that it includes.
 
-use super::Document;
-use crate::model::collections::{IntoTree, Ordered};
-use crate::syntax::keepalived::Place;
-use crate::syntax::keepalived::{Config, Files, Statement, read};
-use crate::syntax::limits::{BEYOND, DEPTH};
+use super::document::Document;
 use regex::bytes::RegexBuilder;
+use rmqtop_model::syntax::keepalived::read;
+use rmqtop_model::syntax::limits::{BEYOND, DEPTH};
+use rmqtop_model::{FileLine, Files, IntoTree, KeepalivedConfig, Ordered, Statement};
 use std::collections::BTreeMap;
 
 /// A main file with the files that it includes.
@@ -15,7 +14,7 @@ pub(super) struct Setup<'a> {
     pub(super) main: &'a Document,
     included: Vec<&'a Document>,
     /// The statements of all of them.
-    pub(super) config: Config,
+    pub(super) config: KeepalivedConfig,
     /// The places in the body of the blocks that instances refer to, by keyword and name.
     blocks: BTreeMap<String, BTreeMap<String, Vec<usize>>>,
 }
@@ -126,7 +125,7 @@ impl<'a> Setup<'a> {
         self.file_at(&statement.at)
     }
 
-    pub(super) fn file_at(&self, at: &Place) -> &'a Document {
+    pub(super) fn file_at(&self, at: &FileLine) -> &'a Document {
         let mut included = self.included.iter().copied();
         let found = included.find(|it| it.name == at.file);
         found.unwrap_or(self.main)

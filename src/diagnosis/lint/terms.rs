@@ -1,7 +1,8 @@
 //! The punctuation of advanced.config: quotes, brackets, commas, and the final dot.
 
+use super::Defect;
+use super::document::Document;
 use super::rules::REFUSED;
-use super::{Defect, Document};
 
 pub(super) fn lint(document: &Document) -> Option<Defect> {
     // A host sends only the names of settings, and `]` if the dot is missing.

@@ -5,7 +5,7 @@ mod keepalived;
 mod mutated;
 mod refused;
 
-use super::{Defect, Kind, Source, all, shown};
+use super::{Defect, Kind, Source, all, rules, shown};
 use proptest::prelude::*;
 use rstest::rstest;
 
@@ -197,7 +197,7 @@ fn file_kind_is_detected_from_content() {
 
 #[test]
 fn rules_are_found_by_their_other_ids() {
-    let ids = ["l7", "n20", "LN10", "7", "N19"].map(|id| super::rules::find(id).map(|it| it.id));
+    let ids = ["l7", "n20", "LN10", "7", "N19"].map(|id| rules::find(id).map(|it| it.id));
     assert_eq!(ids, [Some("L7"), Some("LN20"), Some("L12"), None, None]);
 }
 

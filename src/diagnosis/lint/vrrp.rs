@@ -3,12 +3,7 @@
 
 use super::Defect;
 use super::rules::{NO_VRRP, ODD_PRIORITY};
-use crate::model::Model;
-use crate::model::firewall::{Opening, Traffic};
-use crate::model::moment::Moment;
-use crate::model::name::HostName;
-use crate::model::text::Shown;
-use crate::model::vip::VipView;
+use rmqtop_model::{FirewallTraffic, HostName, Model, Moment, Opening, Shown, VipView};
 
 pub(super) fn lint(model: &Model, now: Moment) -> Vec<Defect> {
     let vips = model.vips(now);
@@ -31,7 +26,7 @@ fn deaf(model: &Model, host: &HostName, vip: &VipView, now: Moment) -> Option<St
     let program = report.program?;
     let interface = model.instance(host, vip.address, now)?.interface.as_ref();
     let wanted = Opening {
-        traffic: Traffic::Vrrp,
+        traffic: FirewallTraffic::Vrrp,
         from: None,
     };
     let zones = report.zones_of(interface.map(Shown::raw));

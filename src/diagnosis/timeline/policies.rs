@@ -2,9 +2,8 @@
 //! arrives.
 
 use super::Change;
-use crate::model::broker::Policy;
-use crate::model::policy::differences;
-use crate::model::reading::Reading;
+use rmqtop_model::definitions::policy::differences;
+use rmqtop_model::{Policy, Reading};
 use serde::Serialize;
 
 /// The list to which a policy belongs.

@@ -1,11 +1,10 @@
 //! Follows the queues behind Q1 and Q2. These findings group queues by their missing members, so one of them can close
 //! only because its queues have moved to another, as when a second member stops.
 
-use crate::findings::{Finding, Severity, queue_group};
-use crate::model::Model;
-use crate::model::moment::Moment;
-use crate::model::queue::{absent, trouble};
-use crate::model::subject::Subject;
+use crate::findings::{FindingJson, Severity};
+use crate::rules::queues::availability::queue_group;
+use rmqtop_model::queues::{absent, trouble};
+use rmqtop_model::{Model, Moment, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The fingerprints of the queues behind each finding, by its id and subject, in the last list.
@@ -19,7 +18,7 @@ impl QueueGroups {
     /// How bad the queues of a closed finding are now, unless one of them has got better.
     pub(super) fn lasting_severity(
         &self,
-        closed: &Finding,
+        closed: &FindingJson,
         model: &Model,
         now: Moment,
     ) -> Option<Severity> {

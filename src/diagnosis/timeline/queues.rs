@@ -2,9 +2,7 @@
 //! queue's hash and leader index, and compares them only when a new list arrives.
 
 use super::Change;
-use crate::model::Model;
-use crate::model::moment::Moment;
-use crate::model::name::NodeName;
+use rmqtop_model::{Model, Moment, NodeName};
 use std::collections::BTreeMap;
 
 /// The leader of every queue at the last poll.

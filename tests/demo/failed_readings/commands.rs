@@ -1,8 +1,8 @@
 //! `check` and the lists, as the program runs them against a simulated cluster whose readings fail.
 
 use super::table::Row;
-use rmqtop::cli::demo::Demo;
-use rmqtop::sim::faults::{Failure, Fault};
+use rmqtop_cli::Demo;
+use rmqtop_simulator::{Failure, Fault};
 use rstest::rstest;
 use std::fmt::Write;
 use std::process::{Command, Stdio};

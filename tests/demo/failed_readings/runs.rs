@@ -3,13 +3,10 @@
 use super::table::{BACKLOG, MESSAGES, Row};
 use super::{faults_of, new_engine, without_waiting};
 use crate::routes::typed;
-use rmqtop::cli::demo::Demo;
-use rmqtop::guard::Mode;
-use rmqtop::runbook::fence::Attestation;
-use rmqtop::runbook::plan::Plan;
-use rmqtop::runs::event::{RunEventKind, StepOutcome};
-use rmqtop::sim::faults::{Answered, Fault};
-use rmqtop::sim::world::World;
+use rmqtop_cli::Demo;
+use rmqtop_model::Mode;
+use rmqtop_runbooks::{Attestation, Plan, RunEventKind, StepOutcome};
+use rmqtop_simulator::{Answered, Fault, World};
 use std::collections::BTreeMap;
 
 /// When a reading fails.

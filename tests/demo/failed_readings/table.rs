@@ -2,15 +2,11 @@
 
 use super::new_engine;
 use crate::routes::typed;
-use rmqtop::action::Action;
-use rmqtop::cli::demo::Demo;
-use rmqtop::engine::Engine;
-use rmqtop::guard::Mode;
-use rmqtop::model::name::RunId;
-use rmqtop::runbook::loss::Consent;
-use rmqtop::runs::event::{RunEventKind, RunOutcome};
-use rmqtop::sim::scenario::Scenario;
-use rmqtop::sim::world::{Event, Kind, Lifetime, Queue, Release, Seats, Size, Unit, World};
+use rmqtop_cli::Demo;
+use rmqtop_executor::Engine;
+use rmqtop_model::{Mode, RunId};
+use rmqtop_runbooks::{Action, Consent, RunEventKind, RunOutcome};
+use rmqtop_simulator::{Event, Kind, Lifetime, Queue, Release, Scenario, Seats, Size, Unit, World};
 use std::time::Duration;
 
 /// The queue whose messages are at stake.

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # The scripts that run on hosts: those that read change nothing, and all arrive under any login shell.
 
-SCRIPTS=$(readlink -f -- "$E2E_DIR/../../src/core/scripts")
+SCRIPTS=$(readlink -f -- "$E2E_DIR/../../src/scripts")
 
 # Runs a script on rabbit-node1 under strace, and prints each system call that changed a file, and each
 # systemctl that did more than show. Its input stays open for a second, for those that stream.

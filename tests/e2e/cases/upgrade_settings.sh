@@ -35,7 +35,7 @@ case_removed_settings_are_refused_before_an_upgrade() {
     expect "the plugins" says 'all come with RabbitMQ'
     expect_not "a secret" says canary
     # This release has Erlang 26 already, so only the node's own answer shows which links would stop.
-    ctl node3 eval "$(cd "$LAB_DIR/../../src/core/scripts" && sed '/^[%.]/d' lib/members.erl read/node_release.erl)" > "$CASE_DIR/release"
+    ctl node3 eval "$(cd "$LAB_DIR/../../src/scripts" && sed '/^[%.]/d' lib/members.erl read/node_release.erl)" > "$CASE_DIR/release"
     expect "the links" grep -qF '"unverified_links":["federation-upstream open (vhost /)"]' "$CASE_DIR/release"
     expect_not "a secret" grep -q canary "$CASE_DIR/release"
 

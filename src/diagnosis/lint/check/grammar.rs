@@ -1,9 +1,10 @@
 //! Owns the mistakes in the grammar of a shell script. Only a part of that grammar is known here, so
 //! a script with anything unclear in it is not judged.
 
-use super::{name, split};
+use crate::lint::Defect;
+use crate::lint::document::Document;
 use crate::lint::rules::BAD_CHECK;
-use crate::lint::{Defect, Document};
+use rmqtop_model::syntax::shell::{name, split};
 
 /// Shell words after which a command begins.
 const OPENING: [&str; 9] = [

@@ -2,14 +2,15 @@
 //! cannot pass, limits, standby servers, and ports that must not be balanced.
 
 use super::file::logs_in;
+use super::proxy::Proxy;
 use super::{AMQP, MANAGEMENT, ports, way};
-use crate::lint::haproxy::proxy::Proxy;
+use crate::lint::Defect;
+use crate::lint::document::Document;
 use crate::lint::rules::{
     FEW_CONNECTIONS, NEVER_PASSES, NOISY_CHECK, PER_NODE, STANDBY, UNEVEN_LIMITS,
 };
-use crate::lint::{Defect, Document};
-use crate::syntax::haproxy::proxy::duration;
-use crate::syntax::haproxy::{Line, Section, Word};
+use rmqtop_model::syntax::haproxy::proxy::duration;
+use rmqtop_model::{Line, Section, Word};
 use std::time::Duration;
 
 /// The health checks of the management API that need no login.

@@ -1,16 +1,17 @@
 //! Owns the lints for any part of haproxy.cfg, whatever it leads to: lines that HAProxy refuses,
 //! ignores or overrides. HAProxy 2.6 and 3.2 confirmed each refusal and each ignored line.
 
+use super::proxy::Proxy;
 use super::way;
-use crate::lint::haproxy::proxy::Proxy;
+use crate::lint::document::Document;
 use crate::lint::rules::{
     CLEAR_SECRET, IGNORED, NO_LOG, OVERRIDDEN, PLACEHOLDER, REFUSED, WRONG_QUOTES,
 };
-use crate::lint::{CURLY, Defect, Document};
-use crate::model::collections::IntoTree;
-use crate::syntax::haproxy::live::HIDDEN;
-use crate::syntax::haproxy::{Line, Section, Word, lex};
-use crate::syntax::keywords::{GLOBAL, PROXY, SECTIONS, has, near_miss};
+use crate::lint::{CURLY, Defect};
+use rmqtop_model::syntax::haproxy::lex;
+use rmqtop_model::syntax::haproxy::live::HIDDEN;
+use rmqtop_model::syntax::keywords::{GLOBAL, PROXY, SECTIONS, has, near_miss};
+use rmqtop_model::{IntoTree, Line, Section, Word};
 use std::collections::BTreeMap;
 
 /// Keywords that were removed, by the first release that refuses them.

@@ -1,16 +1,16 @@
 //! A proxy with its `default-server` lines at hand, so that a question about one of a thousand servers does
 //! not read the lines of all the others.
 
-use crate::syntax::haproxy::{Line, Section, proxy};
+use rmqtop_model::{Line, Section};
 
 pub(super) struct Proxy<'a> {
-    parsed: proxy::Proxy<'a>,
+    parsed: rmqtop_model::Proxy<'a>,
     /// The nearest first.
     default_servers: Vec<&'a Line>,
 }
 
 impl<'a> std::ops::Deref for Proxy<'a> {
-    type Target = proxy::Proxy<'a>;
+    type Target = rmqtop_model::Proxy<'a>;
 
     fn deref(&self) -> &Self::Target {
         &self.parsed
@@ -19,7 +19,7 @@ impl<'a> std::ops::Deref for Proxy<'a> {
 
 impl<'a> Proxy<'a> {
     pub(super) fn all(sections: &'a [Section]) -> Vec<Self> {
-        proxy::Proxy::all(sections)
+        rmqtop_model::Proxy::all(sections)
             .into_iter()
             .map(|parsed| {
                 let lines = std::iter::once(&parsed.own)

@@ -1,13 +1,15 @@
 //! LN1 for the words of haproxy.cfg: misspelt keywords, missing and invalid values, and names that are
 //! undefined or defined twice. What current releases overlook is not reported.
 
+use crate::lint::Defect;
+use crate::lint::document::Document;
 use crate::lint::rules::REFUSED;
-use crate::lint::{Defect, Document};
-use crate::syntax::haproxy::proxy::duration;
-use crate::syntax::haproxy::{Line, Section, Word, sections};
-use crate::syntax::keywords::{
+use rmqtop_model::syntax::haproxy::proxy::duration;
+use rmqtop_model::syntax::haproxy::sections;
+use rmqtop_model::syntax::keywords::{
     BALANCE, GLOBAL, OPTIONS, PROXY, SECTIONS, SERVER, TIMEOUTS, has, near_miss,
 };
+use rmqtop_model::{Line, Section, Word};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

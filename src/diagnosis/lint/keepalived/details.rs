@@ -2,7 +2,7 @@
 //! than they were meant. Most were confirmed with `keepalived -t` of 2.2.7.
 
 use super::at;
-use crate::lint::check::{controls_haproxy, name};
+use crate::lint::check::controls_haproxy;
 use crate::lint::instance::{Instance, last};
 use crate::lint::rules::{
     ADDRESS_OWNER, BLANK, DROPPED_VIP, NOTIFY_CONTROLS, PASTED, PEERS_DIFFER, SCRIPT_USER,
@@ -10,8 +10,9 @@ use crate::lint::rules::{
 };
 use crate::lint::setup::Setup;
 use crate::lint::{CURLY, Defect};
-use crate::syntax::haproxy::live::HIDDEN;
-use crate::syntax::keepalived::Statement;
+use rmqtop_model::Statement;
+use rmqtop_model::syntax::haproxy::live::HIDDEN;
+use rmqtop_model::syntax::shell::name;
 
 fn all<'a>(body: &'a [Statement], keyword: &'a str) -> impl Iterator<Item = &'a Statement> {
     body.iter().filter(move |it| it.keyword() == keyword)

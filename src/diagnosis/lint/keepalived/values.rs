@@ -6,8 +6,8 @@ use crate::lint::instance::last;
 use crate::lint::rules::{BROKEN_BLOCK, INVALID, WRONG_QUOTES};
 use crate::lint::setup::Setup;
 use crate::lint::{CURLY, Defect};
-use crate::syntax::keepalived::Statement;
-use crate::syntax::keywords::{BLOCKS, INSTANCE, SCRIPT, has, near_miss};
+use rmqtop_model::Statement;
+use rmqtop_model::syntax::keywords::{BLOCKS, INSTANCE, SCRIPT, has, near_miss};
 use std::net::IpAddr;
 
 /// The first brace or quote that has no partner. A host sends too little of its lines to tell.

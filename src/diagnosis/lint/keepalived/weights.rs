@@ -4,7 +4,7 @@ use super::{at, indented};
 use crate::lint::Defect;
 use crate::lint::instance::{Instance, Tracked, Tracks, last};
 use crate::lint::rules::WEIGHT_TOO_SMALL;
-use crate::syntax::keepalived::Statement;
+use rmqtop_model::Statement;
 
 /// The checks of `first` that hand the VIP to none of the hosts `below` it.
 pub(super) fn too_light(first: &Instance<'_>, below: &[&Instance<'_>]) -> Vec<Defect> {

@@ -1,6 +1,7 @@
 //! Checks the rules for haproxy.cfg with one change at a time to a good file of 16 lines.
 
-use super::{GOOD, all, source};
+use super::{GOOD, source};
+use crate::lint::all;
 use rstest::rstest;
 
 const CHECK: &str = "option tcp-check\n    tcp-check send x\n    tcp-check expect string y\n    \

@@ -1,6 +1,7 @@
 //! Checks the rules for keepalived.conf with one change at a time to a good file of 15 lines.
 
-use super::{INSTANCE, all, article, found, source};
+use super::{INSTANCE, article, found, source};
+use crate::lint::all;
 use crate::lint::cluster::Linted;
 use rstest::rstest;
 

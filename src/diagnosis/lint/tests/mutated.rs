@@ -1,7 +1,8 @@
 //! Real files with random damage. The targets in `fuzz/` cover only the parsers; this goes through
 //! every lint, those of check scripts too.
 
-use super::{CHECK, all, source};
+use super::{CHECK, source};
+use crate::lint::all;
 use proptest::prelude::*;
 use proptest::sample::Index;
 

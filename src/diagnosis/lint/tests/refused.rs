@@ -3,6 +3,7 @@
 use super::source;
 use crate::lint::cluster::Linted;
 use crate::lint::shown;
+use rmqtop_model::input;
 use rstest::rstest;
 
 const PROXY: &str = "defaults\nlisten a\n bind :1\n server a 10.0.0.1:1\nLINE\n";
@@ -93,7 +94,7 @@ fn an_encoding_that_the_program_refuses_is_named(
 ) {
     let linted = Linted::of_saved(vec![(
         "file".to_owned(),
-        crate::input::read_from(saved, 1).unwrap(),
+        input::read_from(saved, 1).unwrap(),
     )]);
     assert!(
         linted

@@ -1,0 +1,25 @@
+//! The subcommands.
+
+pub(crate) mod check;
+pub mod console;
+pub(crate) mod demo;
+pub(crate) mod explain;
+pub(crate) mod fleet;
+pub(crate) mod history;
+pub(crate) mod init;
+pub mod kept;
+pub(crate) mod lint;
+pub(crate) mod list;
+pub(crate) mod man;
+pub(crate) mod plan;
+pub(crate) mod procedure;
+pub(crate) mod report;
+pub(crate) mod resume;
+pub(crate) mod rights;
+pub(crate) mod route;
+pub(crate) mod run;
+pub(crate) mod runs;
+pub mod status;
+pub(crate) mod undo;
+pub(crate) mod watch;
+pub(crate) mod what_if;

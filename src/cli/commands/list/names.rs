@@ -1,0 +1,66 @@
+//! The names of the lists that can be printed, and the subcommands that stand for them.
+
+use super::{ListArgs, ListCommand, Printed};
+use rmqtop_model::SourceKind;
+use rmqtop_model::definitions::resource::RESOURCES;
+
+/// The lists that have a subcommand of their own, each with the source of its rows.
+const OWN: [(&str, SourceKind); 7] = [
+    ("nodes", SourceKind::Management),
+    ("queues", SourceKind::Queues),
+    ("connections", SourceKind::Connections),
+    ("channels", SourceKind::Channels),
+    ("policies", SourceKind::Policies),
+    ("hosts", SourceKind::Machine),
+    ("logs", SourceKind::Logs),
+];
+
+impl ListCommand {
+    pub(super) fn parts(&self) -> Result<(Printed<'_>, &ListArgs), clap::Error> {
+        let (pane, args, vhost) = match self {
+            Self::Nodes(args) => ("nodes", args, None),
+            Self::Queues(args) => ("queues", &args.list, args.vhost.as_deref()),
+            Self::Connections(args) => ("connections", &args.list, args.vhost.as_deref()),
+            Self::Channels(args) => ("channels", &args.list, args.vhost.as_deref()),
+            Self::Policies(args) => ("policies", &args.list, args.vhost.as_deref()),
+            Self::Hosts(args) => ("hosts", args, None),
+            Self::Logs(args) => ("logs", &args.list, None),
+            Self::List { pane, args } => (pane.as_str(), &args.list, args.vhost.as_deref()),
+        };
+        let window = if let Self::Logs(args) = self {
+            args.time.window()?
+        } else {
+            None
+        };
+        let from = OWN
+            .iter()
+            .find(|(name, _)| *name == pane)
+            .map(|(_, from)| *from);
+        Ok((
+            Printed {
+                pane,
+                from,
+                vhost,
+                window,
+            },
+            args,
+        ))
+    }
+}
+
+/// The panes that need no session.
+pub(crate) fn list_names() -> impl Iterator<Item = &'static str> {
+    const OTHERS: [&str; 6] = [
+        "usage",
+        "applications",
+        "publishers",
+        "readers",
+        "haproxy",
+        "vip",
+    ];
+    let resources = RESOURCES.iter().map(|spec| spec.name);
+    OWN.map(|(name, _)| name)
+        .into_iter()
+        .chain(OTHERS)
+        .chain(resources)
+}

@@ -1,0 +1,84 @@
+//! What a single look asks after the hosts have shown whether clients are turned away. If nothing points to
+//! that, it asks no host again.
+
+use rmqtop_diagnosis::findings::needs;
+use rmqtop_diagnosis::rules::flow::unroutable;
+use rmqtop_executor::Engine;
+use rmqtop_model::{Model, Moment, Observation, SourceId, SourceKind, clock};
+use std::time::Duration;
+
+const MANY: u64 = 20;
+const HOUR_MS: u64 = 3_600_000;
+const PAUSE: Duration = Duration::from_secs(3);
+
+pub(super) async fn follow_up(engine: &Engine, model: &mut Model, admitted: Vec<Observation>) {
+    for observation in admitted {
+        model.apply(observation);
+    }
+    let now = clock::now();
+    let mut due = needs::due(model, now);
+    due.retain(|it| {
+        matches!(
+            it,
+            SourceKind::Certificates
+                | SourceKind::Connections
+                | SourceKind::Limits
+                | SourceKind::Subscriptions
+                | SourceKind::Catalog
+                | SourceKind::Sessions
+                | SourceKind::ConfigFiles
+                | SourceKind::Usage
+        )
+    });
+    due.extend(unroutable::needs_publishers(model, now).then_some(SourceKind::Publishers));
+    let is_due = |source: &SourceId| {
+        let is_doubted =
+            source.kind != SourceKind::Certificates || model.doubts_certificates(&source.host, now);
+        due.contains(&source.kind) && is_doubted
+    };
+    let (more, logins) = tokio::join!(
+        engine.fleet.survey_of(is_due),
+        count_logins(engine, model, now)
+    );
+    for observation in more.into_iter().chain(logins) {
+        model.apply(observation);
+    }
+}
+
+/// Lists the connections if a given log leaves an application unnamed.
+pub(super) async fn name_applications(engine: &Engine, model: &mut Model) {
+    let due = needs::due(model, clock::now());
+    let is_due = |kind| kind == SourceKind::Connections && due.contains(&kind);
+    for observation in engine.observe(is_due).await {
+        model.apply(observation);
+    }
+}
+
+/// The counters of the members whose logs cannot be read. It waits for a second count only if a member has
+/// refused many logins since its start.
+async fn count_logins(engine: &Engine, model: &Model, now: Moment) -> Vec<Observation> {
+    let is_asked = |source: &SourceId| {
+        source.kind == SourceKind::Logins
+            && model.sees_members()
+            && model.broker(&source.host, now).is_some()
+            && model
+                .admission(&source.host, now)
+                .is_none_or(|it| it.log.is_none())
+    };
+    let mut seen = engine.fleet.survey_of(is_asked).await;
+    if seen.iter().any(|it| has_many(model, it, now) == Some(true)) {
+        tokio::time::sleep(PAUSE).await;
+        seen.extend(engine.fleet.survey_of(is_asked).await);
+    }
+    seen
+}
+
+/// Typing errors add up over months, but not to one in every hour.
+fn has_many(model: &Model, seen: &Observation, now: Moment) -> Option<bool> {
+    let counts = seen.outcome.as_ref().ok()?.try_as_logins_ref()?.iter();
+    let of_clients = counts.filter(|(protocol, _)| protocol.raw() != "http");
+    let refused: u64 = of_clients.map(|(_, count)| count).sum();
+    let node = model.inventory.host(&seen.source.host)?.node.as_ref()?;
+    let uptime = model.node(node, now).stats.and_then(|it| it.uptime_ms);
+    Some(refused >= MANY.max(uptime.unwrap_or(0) / HOUR_MS))
+}

@@ -1,0 +1,213 @@
+//! One request that changes something, as data. Planners make it, and `remote` sends it. The released variants of
+//! `ApiCall` are translated into it here.
+
+use super::{ADMINISTRATORS, ApiCall, Method, POLICYMAKERS, encoded};
+use rmqtop_model::{LimitOwner, NodeName, Shown, VhostName, Withheld};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+/// A request to the management API. It stands in plans and journals, so it must hold no secret.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Request {
+    pub method: Method,
+    /// After `/api/`; see `path`.
+    pub path: String,
+    pub body: Option<Value>,
+    pub right: Right,
+    pub disrupts: Vec<Disrupts>,
+    /// Whether a resumed run may send it again at once, instead of waiting for the effect of the first one.
+    pub is_repeatable: bool,
+    /// What the body of a user gains when it is sent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<Password>,
+}
+
+/// A request for a user that has no password clears the user's password.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Password {
+    /// Whether the present hash is sent again.
+    pub is_kept: bool,
+    #[serde(skip)]
+    pub new: Withheld<Option<String>>,
+    /// The arguments of `rabbitmqctl` that do the same.
+    pub by_hand: Vec<String>,
+}
+
+/// What the API user needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Right {
+    /// No tag: a permission in the virtual host is enough.
+    Permission,
+    Policymaker,
+    Administrator,
+}
+
+/// What a request disrupts. `runbook::disruption` works out which clients and links that reaches.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Disrupts {
+    Connection(Shown),
+    ConnectionsOf(Shown),
+    /// Permissions that this user has are replaced or cleared.
+    Permissions {
+        user: Shown,
+        vhost: VhostName,
+    },
+    /// The queues of this member start from their files.
+    QueuesOn(NodeName),
+    Shovel {
+        vhost: VhostName,
+        name: Shown,
+    },
+    Link {
+        vhost: VhostName,
+        id: Shown,
+    },
+}
+
+/// A request in a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct PlannedRequest {
+    pub request: Request,
+    /// The fields that its runbook has always printed here. Only scripts read them.
+    #[serde(flatten)]
+    pub released: Map<String, Value>,
+}
+
+/// A path whose segments may be any names.
+pub fn path<const N: usize>(segments: [&str; N]) -> String {
+    segments.map(encoded).join("/")
+}
+
+impl Right {
+    pub(super) fn tags(self) -> &'static [&'static str] {
+        match self {
+            Self::Permission => &[],
+            Self::Policymaker => POLICYMAKERS,
+            Self::Administrator => ADMINISTRATORS,
+        }
+    }
+}
+
+impl Request {
+    pub fn new(method: Method, path: String, body: Option<Value>) -> Self {
+        Self {
+            method,
+            path,
+            body,
+            right: Right::Administrator,
+            disrupts: Vec::new(),
+            is_repeatable: false,
+            password: None,
+        }
+    }
+
+    pub fn delete(path: String) -> Self {
+        Self::new(Method::Delete, path, None)
+    }
+
+    #[must_use]
+    pub fn needing(self, right: Right) -> Self {
+        Self { right, ..self }
+    }
+
+    #[must_use]
+    pub fn disrupting(mut self, what: Disrupts) -> Self {
+        self.disrupts.push(what);
+        self
+    }
+
+    #[must_use]
+    pub fn repeatable(mut self) -> Self {
+        self.is_repeatable = true;
+        self
+    }
+}
+
+impl ApiCall {
+    /// A policy is always sent with all four keys, because a missing one would fall back to its default. The body of
+    /// an import is read when it is sent.
+    #[expect(
+        clippy::too_many_lines,
+        reason = "a table of the released calls, which gains no row"
+    )]
+    pub fn request(&self) -> Request {
+        use Method::{Post, Put};
+        match self {
+            Self::Request(planned) => planned.request.clone(),
+            Self::SetPolicy { rule } => {
+                let body = json!({
+                    "pattern": rule.pattern.raw(),
+                    "definition": Value::from_iter(rule.definition.keys()),
+                    "priority": rule.priority,
+                    "apply-to": rule.apply_to.to_string(),
+                });
+                let path = path(["policies", rule.vhost.0.raw(), rule.name.raw()]);
+                Request::new(Put, path, Some(body)).needing(Right::Policymaker)
+            }
+            Self::ClearPolicy { vhost, name } => {
+                Request::delete(path(["policies", vhost.0.raw(), name.raw()]))
+                    .needing(Right::Policymaker)
+            }
+            Self::PurgeQueue { vhost, queue } => {
+                Request::delete(path(["queues", vhost.0.raw(), queue.0.raw(), "contents"]))
+                    .needing(Right::Permission)
+            }
+            Self::DeleteQueue { vhost, queue, only } => {
+                let only: Vec<String> = only.iter().map(|it| format!("{it}=true")).collect();
+                let sign = if only.is_empty() { "" } else { "?" };
+                let queue = path(["queues", vhost.0.raw(), queue.0.raw()]);
+                Request::delete(format!("{queue}{sign}{}", only.join("&")))
+                    .needing(Right::Permission)
+            }
+            Self::CloseConnection { name, .. } => {
+                Request::delete(path(["connections", name.raw()]))
+                    .disrupting(Disrupts::Connection(name.clone()))
+            }
+            Self::CloseUser { user, .. } => {
+                Request::delete(path(["connections", "username", user.raw()]))
+                    .disrupting(Disrupts::ConnectionsOf(user.clone()))
+            }
+            Self::SyncQueue { vhost, queue } => {
+                let path = path(["queues", vhost.0.raw(), queue.0.raw(), "actions"]);
+                Request::new(Post, path, Some(json!({ "action": "sync" })))
+            }
+            Self::StartVhost { vhost, node } => {
+                let path = format!("vhosts/{}/start/{node}", encoded(vhost.0.raw()));
+                Request::new(Post, path, Some(json!({})))
+                    .disrupting(Disrupts::QueuesOn(node.clone()))
+            }
+            Self::RestartShovel { vhost, name } => {
+                let path = path(["shovels", "vhost", vhost.0.raw(), name.raw(), "restart"]);
+                let (vhost, name) = (vhost.clone(), name.clone());
+                Request::delete(path).disrupting(Disrupts::Shovel { vhost, name })
+            }
+            Self::RestartLink { vhost, id, node } => {
+                let link = path(["federation-links", "vhost", vhost.0.raw(), id.raw()]);
+                let (vhost, id) = (vhost.clone(), id.clone());
+                Request::delete(format!("{link}/{node}/restart"))
+                    .disrupting(Disrupts::Link { vhost, id })
+            }
+            Self::LimitConnections { owner, limit } => {
+                let path = format!("{}/max-connections", limits_path(owner));
+                let body = limit.map(|most| json!({ "value": most }));
+                Request::new(limit.map_or(Method::Delete, |_| Put), path, body).repeatable()
+            }
+            Self::Import { .. } => Request::new(Post, path(["definitions"]), None),
+            Self::EnableFlag { flag } => Request::new(
+                Put,
+                path(["feature-flags", flag.raw(), "enable"]),
+                Some(json!({})),
+            )
+            .repeatable(),
+        }
+    }
+}
+
+pub fn limits_path(owner: &LimitOwner) -> String {
+    match owner {
+        LimitOwner::Vhost(vhost) => path(["vhost-limits", vhost.0.raw()]),
+        LimitOwner::User(user) => path(["user-limits", user.raw()]),
+    }
+}

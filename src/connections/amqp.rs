@@ -1,0 +1,8 @@
+//! Opens AMQP connections, and proves that they lead to the right cluster.
+
+pub(crate) mod connection;
+mod identity;
+pub(crate) mod large_headers;
+mod relay;
+pub(crate) mod short_strings;
+pub mod url;

@@ -1,0 +1,206 @@
+//! One window of a move: it takes messages, chooses among them, hands the chosen ones on, and only then
+//! acknowledges them.
+
+use super::{Transfer, WINDOW_BYTES};
+use crate::messages::Ended;
+use crate::messages::destinations::{Parcel, Stay};
+use crate::messages::properties::digest;
+use crate::messages::publisher::Receipt;
+use crate::messages::scanning::Scan;
+use crate::messages::source::{Held, Settled, Source};
+use futures_util::future::join;
+use lapin::Connection;
+use rmqtop_commands::Destination;
+use rmqtop_commands::messages::HELD;
+use rmqtop_model::Ordered;
+
+impl Transfer<'_> {
+    /// Whether this message is to be moved. Each digest stands for one message.
+    fn picks(&mut self, held: &Held) -> bool {
+        if !self.call.only.is_empty() {
+            let content = digest(held);
+            let own = self.duplicates.next(&content);
+            // The digest of a first copy, given twice, also stands for the next one.
+            let place = |wanted| self.sought.iter().position(|sought| sought == wanted);
+            let Some(place) = place(&own).or_else(|| place(&content)) else {
+                return false;
+            };
+            self.sought.swap_remove(place);
+        }
+        self.scan.as_mut().is_none_or(|it| it.matches(held))
+    }
+
+    /// How many messages to take now.
+    async fn width(&mut self, widest: usize) -> Result<usize, Ended> {
+        let is_search = self.scan.as_ref().is_some_and(Scan::is_search);
+        let places = if is_search {
+            u64::MAX
+        } else if self.publishes() {
+            match self.destinations.places(self.left()).await {
+                Ok(places) => places,
+                Err(full) => return Err(self.stop_short(&full.to_string()).await),
+            }
+        } else {
+            self.left()
+        };
+        let room = (self.held() > 0).then(|| HELD.saturating_sub(self.held()) as u64);
+        let places = places.min(self.reach().or(room).unwrap_or(u64::MAX));
+        let most = usize::try_from(places).map_or(widest, |it| it.min(widest));
+        Ok(most.min((WINDOW_BYTES / self.largest).max(1)))
+    }
+
+    /// Moves up to `width` messages; returns `true` if there were none to take.
+    pub(super) async fn round(
+        &mut self,
+        connection: &Connection,
+        width: usize,
+    ) -> Result<bool, Ended> {
+        self.destinations.begin_window();
+        let most = self.width(width).await?;
+        let mut taken = self
+            .source
+            .take_subscribed(connection, most, self.holds())
+            .await?;
+        if self.settled == Settled::Sent {
+            self.note_settled(Settled::Yes);
+        }
+        // A scan may settle messages at once. A plain move unsubscribes while it publishes.
+        if self.scan.is_some() {
+            taken.extend(self.source.unsubscribe().await?);
+        }
+        if taken.is_empty() {
+            return Ok(true);
+        }
+        self.note_taken(taken.len() as u64);
+        let mut left = self.left();
+        let (mut parcels, mut chosen, mut passed, mut full) =
+            (Vec::new(), Vec::new(), Vec::new(), None);
+        for held in taken {
+            self.largest = self.largest.max(held.data.len());
+            // Smaller messages must not overtake one that did not fit.
+            if full.is_some() || left == 0 || !self.picks(&held) {
+                passed.push(held);
+                continue;
+            }
+            left -= 1;
+            if !self.publishes() {
+                chosen.push(held);
+                continue;
+            }
+            match self.destinations.admit(&self.call.from, &held).await {
+                Ok(parcel) => parcels.push((held, parcel)),
+                Err(reason @ (Stay::NoRoom(_) | Stay::KeyNotKept(_))) if self.has_one_target() => {
+                    full = Some(reason.to_string());
+                    passed.push(held);
+                }
+                Err(reason) => self.stay.push((held, reason.to_string())),
+            }
+        }
+        let fault = self.deliver(chosen, passed).await?;
+        match self.pass_on(connection, parcels).await?.or(fault).or(full) {
+            Some(reason) => Err(self.stop_short(&reason).await),
+            None => Ok(false),
+        }
+    }
+
+    /// Saves, shows or deletes the `chosen` messages, and holds those that stay. Returns why the move cannot
+    /// go on, if it cannot.
+    async fn deliver(
+        &mut self,
+        mut chosen: Vec<Held>,
+        mut passed: Vec<Held>,
+    ) -> Result<Option<String>, Ended> {
+        let Some(scan) = &mut self.scan else {
+            self.others.extend(passed);
+            return Ok(None);
+        };
+        let fault = if chosen.is_empty() {
+            None
+        } else {
+            scan.deliver(&chosen).err()
+        };
+        let done = if fault.is_none() { chosen.len() } else { 0 };
+        if fault.is_some() || !scan.call.outlet.removes() {
+            passed.append(&mut chosen);
+            passed.order_by_key(|it| it.delivery_tag);
+        }
+        scan.note_held(&passed);
+        scan.replaced += self.source.keep(passed, &mut self.others).await?;
+        if chosen.is_empty() {
+            self.moved += done as u64;
+        } else {
+            self.unsettled = chosen.len();
+            self.settle(&chosen).await?;
+        }
+        Ok(fault)
+    }
+
+    async fn settle(&mut self, confirmed: &[Held]) -> Result<(), Ended> {
+        Source::acknowledge(confirmed, self.held()).await?;
+        self.moved += confirmed.len() as u64;
+        let settled = self.source.end_window(self.holds()).await?;
+        self.note_settled(settled);
+        Ok(())
+    }
+
+    fn note_settled(&mut self, settled: Settled) {
+        self.settled = settled;
+        if settled == Settled::Yes {
+            self.unsettled = 0;
+        }
+    }
+
+    /// Waits for the proof of the last acknowledgements, when no further window will give it.
+    pub(super) async fn await_settled(&mut self) -> Result<(), Ended> {
+        if self.settled == Settled::Sent {
+            let settled = self.source.settled(self.holds()).await?;
+            self.note_settled(settled);
+        }
+        Ok(())
+    }
+
+    fn has_one_target(&self) -> bool {
+        matches!(self.call.to, Destination::Queue(_))
+    }
+
+    /// Publishes the messages, and acknowledges those that the broker confirms; the others stay.
+    /// Returns why the move cannot go on, if it cannot. Dead letters go to different places, so one that
+    /// is plainly refused does not stop the others.
+    async fn pass_on(
+        &mut self,
+        connection: &Connection,
+        parcels: Vec<(Held, Parcel)>,
+    ) -> Result<Option<String>, Ended> {
+        if parcels.is_empty() {
+            self.others.extend(self.source.unsubscribe().await?);
+            return Ok(None);
+        }
+        self.unsettled = parcels.len();
+        let bodies: Vec<_> = parcels
+            .iter()
+            .map(|(held, parcel)| (held.data.as_slice(), parcel))
+            .collect();
+        let publish = Box::pin(self.publisher.send(connection, &bodies));
+        let (receipts, late) = join(publish, Box::pin(self.source.unsubscribe())).await;
+        self.others.extend(late?);
+        let receipts = receipts?;
+        let (mut confirmed, mut fault) = (Vec::new(), None);
+        for ((held, _), receipt) in parcels.into_iter().zip(receipts) {
+            let is_doubtful = matches!(receipt, Receipt::Doubtful(_));
+            match receipt {
+                Receipt::Confirmed => confirmed.push(held),
+                Receipt::Refused(reason) | Receipt::Doubtful(reason) => {
+                    self.doubtful += usize::from(is_doubtful);
+                    if is_doubtful || self.has_one_target() {
+                        fault.get_or_insert_with(|| {
+                            format!("a message cannot be published: {reason}")
+                        });
+                    }
+                    self.stay.push((held, reason));
+                }
+            }
+        }
+        self.settle(&confirmed).await?;
+        Ok(fault)
+    }
+}

@@ -1,0 +1,126 @@
+//! What stands in place of the findings while there are none.
+
+use super::Findings;
+use crate::screen::scene::Scene;
+use crate::state::list::Loaded;
+use crate::theme::Role;
+use crate::widgets::glyphs::Glyph;
+use crate::widgets::list::Listing;
+use crate::widgets::{paint, table, text};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+use rmqtop_diagnosis::Finding;
+use rmqtop_diagnosis::rules::flow::coverage;
+use rmqtop_forecast::outage::redundancy;
+use rmqtop_model::{Demand, FailureKind, NodeState, SourceKind, SourceStatus, VipVerdict};
+
+/// Whether the current state of the queues or of any declared thing is unknown. The broker takes seconds
+/// to list very many queues.
+fn in_doubt(scene: &Scene<'_>) -> bool {
+    let model = &scene.app.model;
+    let at = scene.at;
+    let has_nodes = model.inventory.nodes().next().is_some();
+    (has_nodes && Loaded::by(&model.queues) == Loaded::NotYet)
+        || model.flow.age(at).is_some() && model.flow.known(SourceKind::Flow, at).is_err()
+        || model
+            .nodes(at)
+            .iter()
+            .any(|node| node.state == NodeState::Unknown)
+        || model
+            .inventory
+            .balancers()
+            .any(|(host, _)| model.balancer(&host.name, at).is_none())
+        || model
+            .vips(at)
+            .iter()
+            .any(|vip| vip.verdict == VipVerdict::Unknown)
+}
+
+/// Draws the "no findings" state with the number of answers behind it, because silent sources would look
+/// the same.
+pub(super) fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
+    let sources = polled(scene);
+    let answering = sources
+        .iter()
+        .filter(|status| scene.app.model.is_answering(status, scene.at))
+        .count();
+    let narrowed = !scene.app.has_only_notes();
+    let choice = &scene.app.state_of(Findings::ID).choice;
+    let left = table::none_left("findings", choice);
+    let unseen = coverage::unseen(&scene.app.model, scene.at);
+    let calm = format!("nothing is wrong{unseen}");
+    let growing = coverage::growing_backlog(&scene.app.model, scene.at);
+    let vips = scene.app.model.vips(scene.at);
+    let (glyph, role, words) = if narrowed {
+        (Glyph::Info, Role::Dim, left.as_str())
+    } else if sources.iter().all(|status| status.answered_at.is_none()) {
+        (
+            Glyph::Unknown,
+            Role::Unknown,
+            "waiting for the first answers",
+        )
+    } else if answering < sources.len() || in_doubt(scene) {
+        let words = "not everything has answered yet";
+        (Glyph::Unknown, Role::Unknown, words)
+    } else if vips.iter().any(|vip| vip.verdict != VipVerdict::Ok) {
+        // Its finding waits for a handover to end.
+        (Glyph::Warning, Role::Warn, "waiting for the VIP to settle")
+    } else if let Some(growing) = &growing {
+        (Glyph::Info, Role::Warn, growing.as_str())
+    } else if scene
+        .app
+        .typed_findings
+        .iter()
+        .any(Finding::is_live_symptom)
+    {
+        (Glyph::Info, Role::Info, "no warning, but see below")
+    } else {
+        (Glyph::Well, Role::Ok, calm.as_str())
+    };
+    let spans = vec![
+        Span::raw("  "),
+        scene.sign(role, glyph),
+        scene.span_raw(Role::Text, format!(" {words}")),
+    ];
+    let end = paint::left(buf, paint::line(body, 0), spans);
+    if narrowed || answering == 0 {
+        return;
+    }
+    let is_waiting = role == Role::Unknown && answering == sources.len();
+    let state = if is_waiting { "so far" } else { "answer" };
+    let answers = format!("   {answering} of {} sources {state}", sources.len());
+    let spans = vec![scene.span(Role::Dim, answers)];
+    if end + paint::spans_width(&spans) <= body.right() {
+        let line = paint::line(body, 0);
+        paint::left(buf, Rect { x: end, ..line }, spans);
+    }
+    for (line, at) in stuck_vip(scene, body.width)
+        .into_iter()
+        .zip(paint::lines(body).skip(1))
+    {
+        paint::left(buf, at, vec![scene.span(Role::Warn, format!("    {line}"))]);
+    }
+}
+
+/// A VIP that would not fail over is no finding, because it works now. But it must not pass for sound.
+pub(super) fn stuck_vip(scene: &Scene<'_>, width: u16) -> Vec<String> {
+    let words = redundancy::stuck_vip(&scene.app.model, scene.at);
+    words.map_or_else(Vec::new, |words| {
+        text::wrap(
+            &format!("but {words}"),
+            usize::from(width.saturating_sub(5)),
+        )
+    })
+}
+
+fn polled<'a>(scene: &Scene<'a>) -> Vec<&'a SourceStatus> {
+    let all = scene.app.model.sources.values();
+    // The other sources are not polled all the time, so their answers may be old.
+    let is_always_asked =
+        |status: &&SourceStatus| status.source.kind.spec().demand == Demand::Always;
+    let is_configured = |status: &&SourceStatus| {
+        status.failure.as_ref().map(|it| it.kind) != Some(FailureKind::NotConfigured)
+    };
+    all.filter(is_always_asked).filter(is_configured).collect()
+}

@@ -1,0 +1,110 @@
+//! Owns how often the console judges and draws: news at once, figures and ages every second, and at
+//! rest once for each poll of the brokers.
+
+use crate::dialogs::Modal;
+use crate::state::App;
+use crate::state::timeline::News;
+use rmqtop_diagnosis::{FindingJson, Severity};
+use rmqtop_model::{Demand, IntoTree, Moment, Observation, Pace, Payload, SourceKind};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The console rests after this long without a key or news.
+const RESTS_AFTER: Duration = Duration::from_secs(5);
+/// At rest, a frame this old is replaced even if the brokers have sent no new figures.
+pub(crate) const OLDEST_FRAME: Duration = Duration::from_millis(5500);
+
+impl App {
+    /// Whether the screen is drawn only once for each poll.
+    pub fn rests(&self) -> bool {
+        self.asked.pace == Pace::Resting
+            && self.wall.is_none()
+            && self.urgent_findings().next().is_none()
+    }
+
+    /// Whether nobody works here.
+    pub(crate) fn may_rest(&self, now: Moment) -> bool {
+        self.stirred.is_some_and(|at| now.since(at) >= RESTS_AFTER)
+            && self.is_calm()
+            && self.modals.is_empty()
+            && self.filter.is_none()
+            && self.notice(now).is_none()
+    }
+
+    fn urgent_findings(&self) -> impl Iterator<Item = &FindingJson> {
+        self.findings
+            .iter()
+            .filter(|finding| matches!(finding.severity, Severity::Critical | Severity::Unknown))
+    }
+
+    /// The sources that keep their pace at rest, because an incident's findings rely on them.
+    pub(super) fn incident_sources(&self) -> BTreeSet<SourceKind> {
+        let findings = self
+            .urgent_findings()
+            .filter(|_| self.asked.pace == Pace::Resting);
+        let kinds = findings
+            .flat_map(|finding| &finding.evidence_ages)
+            .map(|age| age.source);
+        // On screen, the rare ones would be polled at every beat.
+        kinds
+            .filter(|kind| {
+                kind.spec().demand == Demand::Always && kind.spec().interval <= RESTS_AFTER
+            })
+            .into_set()
+    }
+
+    /// When the screen must be drawn again even if nothing happens: at the next second of the
+    /// clock, or when a confirmation starts to accept keys. At rest, the clock moves with the polls.
+    pub fn wake_after(&self, now: Moment) -> Duration {
+        if self.rests() {
+            return OLDEST_FRAME;
+        }
+        let stands_still = !self.is_in_past()
+            && self.modals.is_empty()
+            && self.notice(now).is_none()
+            && self.under_way().is_none();
+        if let Some(since) = self.frozen.filter(|_| stands_still) {
+            // A paused screen counts only minutes.
+            return Duration::from_secs(60 - now.since(since).as_secs() % 60);
+        }
+        let nanos = u64::try_from(now.wall.subsec_nanosecond()).unwrap_or(0);
+        let second = Duration::from_secs(1).saturating_sub(Duration::from_nanos(nanos));
+        match self.modals.last() {
+            Some(Modal::Confirm(confirm)) if !confirm.arms_in(now).is_zero() => {
+                second.min(confirm.arms_in(now))
+            }
+            _ => second,
+        }
+    }
+
+    /// Whether an observation can wait for the next tick. A healthy cluster answers several times a
+    /// second, and judging it after each answer would be most of the work of an idle console. A failure,
+    /// a recovery, a moved address and anything that the operator is waiting for cannot wait.
+    pub fn can_wait(&self, seen: &Observation) -> bool {
+        let (source, model) = (&seen.source, &self.model);
+        let answered = model
+            .sources
+            .get(&source.key())
+            .is_some_and(|it| it.failure.is_none());
+        let is_routine = match &seen.outcome {
+            Ok(Payload::Vip(report)) => {
+                model.addresses.get(&source.host).and_then(|it| it.last()) == Some(report)
+            }
+            Ok(Payload::Queues(_)) if self.asked.pace == Pace::Running => false,
+            Ok(_) if self.list().asks(self).contains(&source.kind) => false,
+            Ok(_) => matches!(source.kind.spec().demand, Demand::Always | Demand::Watchers),
+            Err(_) => false,
+        };
+        answered && is_routine && self.is_calm()
+    }
+
+    /// Whether the last batch of observations needs a frame of its own.
+    pub fn news(&self) -> News {
+        self.news
+    }
+
+    /// Whether the screen is live, and no run is under way.
+    fn is_calm(&self) -> bool {
+        self.frozen.is_none() && self.resumed.is_none() && self.under_way().is_none()
+    }
+}

@@ -1,0 +1,127 @@
+//! The time before the console was started: its incidents, and the brokers' samples for charts of an hour or a day.
+
+use super::App;
+use super::effect::Effect;
+use super::notice::Tone;
+use rmqtop_history::{ChartSeries, Chronicle, SampleQuery};
+use rmqtop_model::text::words::count;
+use rmqtop_model::{Moment, SourceFailure, Subject};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often the samples of a long chart are read.
+const REFRESH: Duration = Duration::from_secs(60);
+
+/// The answer to `Effect::Samples`.
+#[derive(Debug, Clone)]
+pub struct Sampled {
+    pub(crate) query: SampleQuery,
+    pub(crate) answer: Result<ChartSeries, SourceFailure>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Earlier {
+    pub(crate) chronicle: Option<Arc<Chronicle>>,
+    pub(crate) is_searching: bool,
+    /// The span of the charts, if it is longer than what the console keeps itself.
+    pub(crate) minutes: Option<u32>,
+    asked: Option<(SampleQuery, Moment)>,
+    sampled: Option<Arc<Sampled>>,
+}
+
+impl Earlier {
+    /// The long samples of this queue or the cluster, once they have come.
+    pub(crate) fn samples(&self, queue: Option<&Subject>) -> Option<&ChartSeries> {
+        self.sampled
+            .as_ref()
+            .filter(|sampled| sampled.query.queue.as_ref() == queue)?
+            .answer
+            .as_ref()
+            .ok()
+    }
+}
+
+impl App {
+    pub(super) fn learn_history(&mut self, chronicle: Arc<Chronicle>, now: Moment) {
+        let cluster = self.model.subject();
+        self.changes_now().prepend(&chronicle.incidents, &cluster);
+        let faults = chronicle
+            .incidents
+            .iter()
+            .filter(|incident| {
+                !incident.is_routine()
+                    && incident
+                        .end
+                        .is_some_and(|end| now.wall.duration_since(end).as_secs() > 600)
+            })
+            .count();
+        if faults > 0
+            && self
+                .notice(now)
+                .is_none_or(|notice| notice.tone == Tone::Plain)
+            && self.modals.is_empty()
+            && self.pane() == self.panes.home
+        {
+            let words = self.with_keys(&format!(
+                "{} in the last 24 hours; <timeline> opens the Timeline",
+                count(faults, "earlier incident")
+            ));
+            self.say(Tone::Plain, words, now);
+        }
+        self.earlier.chronicle = Some(chronicle);
+        self.earlier.is_searching = false;
+        self.judge(now);
+    }
+
+    pub(super) fn learn_samples(&mut self, sampled: Arc<Sampled>, now: Moment) {
+        if self
+            .earlier
+            .asked
+            .as_ref()
+            .is_some_and(|(query, _)| *query == sampled.query)
+        {
+            if let Err(failure) = &sampled.answer {
+                self.say(
+                    Tone::Refused,
+                    format!("cannot read the samples: {failure}"),
+                    now,
+                );
+            }
+            self.earlier.sampled = Some(sampled);
+        }
+    }
+
+    pub(crate) fn switch_chart_span(&mut self, now: Moment) {
+        let (minutes, words) = match self.earlier.minutes {
+            None => (Some(60), "charts show the last hour"),
+            Some(60) => (
+                Some(24 * 60),
+                "charts show the last day; of a queue, brokers keep only an hour",
+            ),
+            Some(_) => (None, "charts show the last 15 minutes"),
+        };
+        self.earlier.minutes = minutes;
+        self.say(Tone::Plain, words, now);
+    }
+
+    /// Asks for the samples of the long chart that is on screen.
+    pub(crate) fn ask_for_samples(&mut self, now: Moment) -> Option<Effect> {
+        let minutes = self.earlier.minutes.filter(|_| self.frozen.is_none())?;
+        let query = SampleQuery {
+            queue: self
+                .opened()
+                .filter(|thing| matches!(thing, Subject::Queue { .. })),
+            minutes,
+        };
+        let is_fresh = self
+            .earlier
+            .asked
+            .as_ref()
+            .is_some_and(|(asked, at)| *asked == query && now.since(*at) < REFRESH);
+        if is_fresh || (query.queue.is_none() && self.pane() != self.panes.home) {
+            return None;
+        }
+        self.earlier.asked = Some((query.clone(), now));
+        Some(Effect::Samples(query))
+    }
+}

@@ -1,0 +1,261 @@
+//! Owns the causes in the timeline. A change is seen before its cause, so a recent entry gets a better
+//! one as the other sources answer.
+
+use super::{Changes, Event, RunNote, TimelineEntry, VipMove};
+use rmqtop_diagnosis::{Change, Finding, Rule, Trait};
+use rmqtop_model::{
+    Daemon, Footprint, HostName, Model, Moment, NodeName, NodeState, ServerStatus, Subject, Thing,
+    UnitState,
+};
+use rmqtop_runbooks::RunOutcome;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Two polls of keepalived. Anything seen later does not count as the cause of a change.
+const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
+
+/// A change wakes the other sources of its host, and they answer within this time. What differs later is
+/// news, and no better cause.
+const CORRECTED_WITHIN: Duration = Duration::from_secs(3);
+
+/// The brokers drop the connections of the old holder after two heartbeats of 60 s.
+const DROPPED_WITHIN: Duration = Duration::from_secs(130);
+
+impl VipMove<'_> {
+    /// The host that gave the address up.
+    fn left(&self) -> Option<&HostName> {
+        self.from.iter().find(|host| !self.to.contains(host))
+    }
+
+    /// The fault of the old holder's HAProxy, if a check of its keepalived can have reacted to it.
+    fn haproxy_fault(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let logged = model.logged(from, self.address, now)?;
+        let mut checks = model.instance(from, self.address, now)?.checks.iter();
+        let may_have_failed = checks.any(|check| logged.passes(check) != Some(true));
+        let has_haproxy = model.inventory.host(from)?.balancer.is_some();
+        let is_down = has_haproxy && model.haproxy_runs(from, now) == Some(false);
+        let how = match model.service(from, now).and_then(|it| it.haproxy.as_ref()) {
+            Some(UnitState::Failed) => "failed",
+            Some(UnitState::Inactive | UnitState::Deactivating) => "stopped",
+            Some(_) | None => "is down",
+        };
+        (may_have_failed && is_down).then(|| format!("HAProxy {how} on {from}"))
+    }
+
+    /// The check that failed on the old holder, and so lowered its priority.
+    fn failed_check(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let logged = model.logged(from, self.address, now)?;
+        let mut checks = model.instance(from, self.address, now)?.checks.iter();
+        let failed = checks.find(|check| logged.passes(check) == Some(false))?;
+        Some(format!("the check {} failed on {from}", failed.name))
+    }
+
+    /// Why the address left its holder, judging by the current state of both hosts.
+    fn why(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let report = model.keepalived(from, now)?;
+        if matches!(report.daemon, Daemon::Inactive | Daemon::Failed) {
+            return Some(format!("keepalived stopped on {from}"));
+        }
+        if let Some(why) = self.haproxy_fault(model, now) {
+            return Some(why);
+        }
+        let instance = model.instance(from, self.address, now)?;
+        if let Some(why) = report.logged(instance).fault(instance) {
+            return Some(format!("{from} is in FAULT{why}"));
+        }
+        if let Some(why) = self.failed_check(model, now) {
+            return Some(why);
+        }
+        let (holders, _) = model.holders.get(&self.address)?;
+        let to = holders.first()?;
+        let (_, old) = model.current_priorities(from, self.address, now)?;
+        let (new, _) = model.current_priorities(to, self.address, now)?;
+        (new > old).then(|| format!("{to} has the higher priority: {new} against {old}"))
+    }
+}
+
+impl Changes {
+    /// D21: many clients left at once right after a VIP moved, which breaks all connections through it.
+    pub(super) fn dropped_by_move(&self, change: &Change, now: Moment) -> Option<String> {
+        let has_dropped = matches!(change, Change::Connections { from, to } if to < from);
+        let last = self.moves().next().filter(|_| has_dropped)?;
+        let moved = Footprint::around(last.at.wall, 0, DROPPED_WITHIN.as_secs());
+        let dropped = Footprint::around(now.wall, 0, 0).touching([Thing::Path]);
+        let link = moved.touching([Thing::AllClients]).link_to(&dropped);
+        link.map(|_| last.words())
+    }
+
+    /// Names the run beside a change that raises no finding. Lists are read after the fact, so the run
+    /// may have ended since the last one.
+    pub(super) fn beside_run(
+        &self,
+        change: &Change,
+        run: Option<&RunNote>,
+        unseen_for: Option<Duration>,
+        now: Moment,
+    ) -> Option<String> {
+        if !matches!(
+            change,
+            Change::Leaders { .. } | Change::Policy { .. } | Change::Connections { .. }
+        ) {
+            return None;
+        }
+        let mut recent = self
+            .entries()
+            .take_while(|entry| now.since(entry.at) < unseen_for.unwrap_or(EXPLAINED_WITHIN));
+        let ended = recent.find_map(|entry| {
+            let run = entry.run.as_ref().filter(|run| run.may_cause(change))?;
+            let is_done = matches!(
+                entry.what,
+                Event::Run {
+                    outcome: Some(RunOutcome::Done | RunOutcome::Partial(_)),
+                    ..
+                }
+            );
+            is_done.then(|| format!("after the run {}", run.words))
+        });
+        run.filter(|run| run.may_cause(change))
+            .map(during)
+            .or(ended)
+    }
+
+    /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
+    /// with the next poll of the hosts.
+    pub(super) fn explain_move(&mut self, model: &Model, run: Option<&RunNote>, now: Moment) {
+        let recent = self.entries.iter_mut().rev();
+        let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
+        // A slow handover is two moves, with no holder or two in between.
+        let mut left =
+            recent.filter(|entry| entry.vip_move().is_some_and(|seen| seen.left().is_some()));
+        if let Some(entry) = left
+            .next()
+            .filter(|entry| self.explained != Some(entry.number))
+        {
+            let why = entry.vip_move().and_then(|seen| seen.why(model, now));
+            // What made a check fail may show only with a later poll.
+            let check = entry
+                .vip_move()
+                .and_then(|seen| seen.failed_check(model, now));
+            self.explained = (why.is_some() && check.is_none()).then_some(entry.number);
+            entry.cause = why.or(entry.cause.take()).or_else(|| run.map(during));
+        }
+    }
+
+    /// Replaces the first guess at the cause of a recent fault: an API refuses connections a moment
+    /// before its host shows whether the app has stopped or the process was killed.
+    pub(super) fn explain_faults(&mut self, findings: &[Finding], now: Moment) {
+        let is_recent = |entry: &&mut Box<TimelineEntry>| now.since(entry.at) < EXPLAINED_WITHIN;
+        let mut has_state = BTreeSet::new();
+        for entry in self.entries.iter_mut().rev().take_while(is_recent) {
+            let (Event::Cluster(change), about) = (&entry.what, &entry.about) else {
+                continue;
+            };
+            let all = findings.iter().filter(|it| !it.expected);
+            let named = |id: &str| all.clone().find(|it| it.id() == id && it.subject == *about);
+            let cause = if let Change::FindingOpened { finding } = &**change {
+                // What a run caused stops being expected when the run ends, but it has no other cause.
+                named(&finding.id)
+                    .filter(|_| !finding.expected)
+                    .and_then(|it| behind(it, findings))
+            } else if let Change::Leaders { from, .. } = &**change {
+                why_left(from, findings)
+            } else if matches!(**change, Change::Source { error: Some(_), .. }) {
+                let silences = all.filter(|it| it.rule == Rule::S1 && it.subject == *about);
+                silences
+                    .filter_map(|it| root(it, findings))
+                    .map(|it| it.title.clone())
+                    .next()
+            } else if matches!(**change, Change::Node { .. } | Change::Server { .. }) {
+                // The findings explain only the latest state.
+                let is_latest = has_state.insert(about.clone()) && !has_recovered(change);
+                let is_open = entry.cause.is_none() || now.since(entry.at) < CORRECTED_WITHIN;
+                let same = findings.iter().find(|it| describes(it, about, change));
+                same.filter(|it| is_latest && is_open && !it.expected)
+                    .and_then(|it| behind(it, findings))
+            } else {
+                None
+            };
+            entry.cause = cause.or(entry.cause.take());
+        }
+    }
+}
+
+/// The cause of a change: the run behind it, or else the root or cause of its subject's finding.
+pub(super) fn of(
+    subject: &Subject,
+    change: &Change,
+    findings: &[Finding],
+    run: Option<&RunNote>,
+) -> Option<String> {
+    if let Change::Leaders { from, .. } = change {
+        return why_left(from, findings);
+    }
+    let same = findings.iter().find(|it| match change.finding() {
+        Some(own) => it.id() == own.id && it.subject == own.subject,
+        None => describes(it, subject, change),
+    });
+    let expected = change.finding().map(|own| own.expected);
+    if expected.or(same.map(|it| it.expected))? {
+        return run.map(|run| format!("by the run {}", run.words));
+    }
+    behind(same?, findings).filter(|_| !has_recovered(change))
+}
+
+/// Leaders leave a member that is away or drained; nothing on their new member explains it.
+fn why_left(member: &NodeName, findings: &[Finding]) -> Option<String> {
+    let member = Subject::Node(member.clone());
+    let mut all = findings
+        .iter()
+        .filter(|it| it.subject == member && !it.expected);
+    let away = all.find(|it| matches!(it.rule, Rule::N1 | Rule::N2));
+    away.map(|it| it.title.clone())
+}
+
+/// Whether the finding reports the state after this change. One about a member's disk does not say why it stopped, nor
+/// one about a policy why somebody changed it.
+fn describes(finding: &Finding, subject: &Subject, change: &Change) -> bool {
+    finding.subject.is_about(subject)
+        && !matches!(change, Change::Policy { .. } | Change::Connections { .. })
+        && (!matches!(change, Change::Node { .. })
+            || finding.rule.has(Trait::Member)
+            || finding.expected)
+}
+
+fn during(run: &RunNote) -> String {
+    format!("during the run {}", run.words)
+}
+
+/// Whether something is well again; what is still wrong does not explain that.
+fn has_recovered(change: &Change) -> bool {
+    matches!(
+        change,
+        Change::Source { error: None, .. }
+            | Change::FindingClosed { now: None, .. }
+            | Change::Node {
+                to: NodeState::Running,
+                ..
+            }
+            | Change::Server {
+                to: ServerStatus::Up(None),
+                ..
+            }
+    )
+}
+
+/// The title of the root of `finding`, or else its first proved cause.
+fn behind(finding: &Finding, all: &[Finding]) -> Option<String> {
+    let mut causes = finding.causes.iter();
+    let proved = causes.find(|cause| cause.proof().is_some());
+    let root = root(finding, all).map(|root| root.title.clone());
+    root.or_else(|| proved.map(ToString::to_string))
+}
+
+/// The finding from which `finding` follows.
+fn root<'a>(finding: &Finding, all: &'a [Finding]) -> Option<&'a Finding> {
+    let root = finding.consequence_of.as_ref()?;
+    all.iter()
+        .find(|it| it.rule == root.rule && it.subject == root.subject)
+}

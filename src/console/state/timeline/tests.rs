@@ -1,0 +1,116 @@
+//! What the timeline lists, and with which cause.
+
+use super::{Changes, Event, RunNote, TimelineEntry};
+use rmqtop_diagnosis::{Change, Finding, FindingJson, PolicyKind, Rule, Severity, VipState};
+use rmqtop_model::{HostName, Inventory, Model, Moment, Subject, VhostName, VipVerdict};
+use std::time::Duration;
+
+/// The timeline entries, the latest last, for a finding with these severities at these times.
+fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
+    let model = Model::new(Inventory::default());
+    let mut changes = Changes::default();
+    for (millis, severity) in seen {
+        let finding =
+            |severity| Finding::new(Rule::N1, severity, Subject::Clients, "it is down").release();
+        let found: Vec<FindingJson> = severity.map(finding).into_iter().collect();
+        let now = Moment::ORIGIN.later(Duration::from_millis(*millis));
+        changes.look(&model, &found, None, now);
+    }
+    let mut words: Vec<String> = changes.entries().map(TimelineEntry::words).collect();
+    words.reverse();
+    words
+}
+
+#[test]
+fn clients_that_leave_after_a_vip_move_are_explained_by_it() {
+    let host = |name| vec![HostName::parse(name).unwrap()];
+    let moved = Change::Vip {
+        address: "10.0.0.9".parse().unwrap(),
+        from: None,
+        to: VipState {
+            holders: host("b"),
+            verdict: VipVerdict::Ok,
+        },
+        left: Some(host("a")),
+    };
+    let mut changes = Changes::default();
+    changes.add(
+        Event::Cluster(Box::new(moved)),
+        Subject::Clients,
+        None,
+        Moment::ORIGIN,
+    );
+    let cause = |from, to, seconds| {
+        let now = Moment::ORIGIN.later(Duration::from_secs(seconds));
+        changes.dropped_by_move(&Change::Connections { from, to }, now)
+    };
+    assert_eq!(
+        cause(300, 20, 10).unwrap(),
+        "VIP 10.0.0.9 moved from a to b"
+    );
+    assert_eq!(cause(20, 300, 10), None, "they came back");
+    assert_eq!(cause(300, 20, 600), None, "long afterwards");
+}
+
+#[test]
+fn timeline_lists_a_findings_start_escalation_and_end() {
+    let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
+    let slow = [(0, warning), (5000, critical), (10_000, None)];
+    let worse = "now critical, was warning: it is down";
+    assert_eq!(
+        listed(&slow),
+        ["warning: it is down", worse, "cleared: it is down"]
+    );
+    let quick = [(0, warning), (5000, critical), (5500, None)];
+    assert_eq!(
+        listed(&quick),
+        ["warning: it is down", "cleared: it is down"]
+    );
+    let passing = [(0, warning), (500, None)];
+    assert_eq!(listed(&passing), [""; 0]);
+}
+
+#[test]
+fn a_fault_that_another_rule_takes_over_has_not_cleared() {
+    let (model, mut changes) = (Model::new(Inventory::default()), Changes::default());
+    for (seconds, rule) in [(0, Rule::D16), (60, Rule::N3)] {
+        let found =
+            [Finding::new(rule, Severity::Critical, Subject::Clients, "a partition").release()];
+        changes.look(
+            &model,
+            &found,
+            None,
+            Moment::ORIGIN.later(Duration::from_secs(seconds)),
+        );
+    }
+    let words: Vec<String> = changes.entries().map(TimelineEntry::words).collect();
+    assert_eq!(words, ["critical: a partition"; 2]);
+}
+
+#[test]
+fn a_run_is_named_only_beside_its_own_policy() {
+    let clear = serde_json::json!({"runbook": "policy-clear", "vhost": "/", "name": "ttl 5"});
+    let run = RunNote::from_action(&serde_json::from_value(clear).unwrap());
+    let cleared = |name: &str| Change::Policy {
+        kind: PolicyKind::Policy,
+        vhost: VhostName::new("/"),
+        name: name.into(),
+        from: None,
+        to: None,
+    };
+    assert!(run.may_cause(&cleared("ttl 5")) && !run.may_cause(&cleared("ttl")));
+}
+
+#[test]
+fn a_known_holder_is_named_while_the_standby_is_silent() {
+    let change = Change::Vip {
+        address: "10.0.0.9".parse().unwrap(),
+        from: None,
+        to: VipState {
+            holders: vec![HostName::parse("b").unwrap()],
+            verdict: VipVerdict::Unknown,
+        },
+        left: None,
+    };
+    assert_eq!(change.words(), "VIP 10.0.0.9: held by b, standby not known");
+}

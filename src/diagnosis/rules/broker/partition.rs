@@ -1,0 +1,248 @@
+//! Owns N3 (the brokers report a partition; Mnesia, up to 4.2) and D16 (their views disagree, the
+//! only sign of a partition from 4.3 on). Both name the sides: running members that cannot see each
+//! other.
+
+use crate::causes::cause::{Cause, NextStep};
+use crate::findings::draft::{Finding, Root};
+use crate::findings::{Check, Severity};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::text::words::and;
+use rmqtop_model::{IntoTree, Model, Moment, NodeName, SourceKind, Subject};
+use rmqtop_runbooks::Runbook;
+use std::collections::BTreeSet;
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Management],
+    D16 [Partition, ByPartition, ByMemberRun] {
+        title: "members disagree on who is running: a network partition",
+        impact: "Clients on the smaller side cannot use queues that have most of their replicas on the \
+            other one",
+        more: "With Mnesia both sides accept changes that are never merged; with Khepri only the side with \
+            a majority does.",
+        needs: "The management API of at least two members that disagree.",
+        next: "Repair the network first. On Khepri the members then recover automatically; on Mnesia the \
+            finding becomes N3.",
+        origin: "RabbitMQ documentation, Clustering and Network Partitions; Net Tick Time.",
+    }
+    N3 [Partition, ShowsReach] {
+        title: "a member reports a past partition",
+        impact: "The cluster was split, and each side may have accepted changes of its own",
+        more: "Until this is resolved, what clients see depends on the node they reach.",
+        needs: "The management API. Only clusters on Mnesia report partitions; on Khepri there is only \
+            D16.",
+        next: "Choose the side to keep, and run recover-partition: the members of the other side restart, \
+            and take over the data of the side that stays.",
+        plans: [RecoverPartition],
+        origin: "RabbitMQ documentation, Clustering and Network Partitions.",
+    }
+};
+
+/// How the title of a partition begins.
+const PARTITION: &str = "network partition";
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut pairs = model.denials(now);
+    if let Some(reported) = reported(model, now) {
+        // Members that report a partition disagree in their views too. Only other pairs may still be
+        // cut off.
+        let met: BTreeSet<NodeName> = model
+            .partitions(now)
+            .into_iter()
+            .map(|(it, _)| it)
+            .into_set();
+        pairs.retain(|(one, other)| !met.contains(one) || !met.contains(other));
+        let is_other =
+            !pairs.is_empty() && sides(model, &pairs) != sides(model, &model.partitions(now));
+        // With the same beginning, both would look like one finding twice.
+        let apart = is_other.then(|| apart("still apart", model, &pairs, now));
+        return std::iter::once(reported).chain(apart).collect();
+    }
+    if pairs.is_empty() {
+        doubts(model, now)
+    } else {
+        vec![apart(PARTITION, model, &pairs, now)]
+    }
+}
+
+/// The finding that reports a partition of the cluster, as opposed to doubt about one member;
+/// `None` without one.
+pub(crate) fn root(model: &Model, now: Moment) -> Option<Root> {
+    let rule = if !model.partitions(now).is_empty() {
+        Rule::N3
+    } else if !model.denials(now).is_empty() {
+        Rule::D16
+    } else {
+        return None;
+    };
+    Some(Root::new(rule, model.subject()))
+}
+
+/// The members on either side of a partition; empty without one.
+pub(crate) fn torn(model: &Model, now: Moment) -> BTreeSet<NodeName> {
+    let mut pairs = model.partitions(now);
+    pairs.extend(model.denials(now));
+    pairs.into_iter().flat_map(|(a, b)| [a, b]).into_set()
+}
+
+/// One finding for the whole cluster, because all sides of a partition report it.
+fn reported(model: &Model, now: Moment) -> Option<Finding> {
+    let pairs = model.partitions(now);
+    if pairs.is_empty() {
+        return None;
+    }
+    let is_first = |(one, other): &&(NodeName, NodeName)| {
+        one < other || !pairs.contains(&(other.clone(), one.clone()))
+    };
+    let lines = pairs.iter().filter(is_first);
+    let lines = lines.map(|(one, other)| format!("{one} reports that it was cut off from {other}"));
+    // While only one side has noticed, the reports hide that it is the smaller one.
+    let denials = model.denials(now);
+    let trust = model.best_side(now).filter(|trust| {
+        let against = denials.iter().filter(|(_, denied)| denied == trust);
+        against.count() * 2 <= model.members().len()
+    });
+    let finding = found(Rule::N3, Severity::Critical, PARTITION, model, &pairs)
+        .evidence(lines)
+        .proved_by(SourceKind::Management, ["they lost contact with each other; they have reconnected, but the changes made on each side are never merged"]);
+    Some(match trust {
+        Some(trust) => {
+            finding.answered_by(Runbook::RecoverPartition.command().option("trust", trust))
+        }
+        None => finding,
+    })
+}
+
+fn apart(
+    what: &str,
+    model: &Model,
+    pairs: &BTreeSet<(NodeName, NodeName)>,
+    now: Moment,
+) -> Finding {
+    let lasting = pairs.iter().any(|(_, name)| model.is_settled(name, now));
+    let severity = if lasting {
+        Severity::Critical
+    } else {
+        Severity::Warning
+    };
+    let lines = pairs.iter().map(|(by, name)| {
+        format!("{by} reports that {name} is not running; {name} itself reports running")
+    });
+    let since = pairs
+        .iter()
+        .filter_map(|(_, name)| Some(model.disagreements.get(name)?.since))
+        .min();
+    let age = since.map_or(0, |since| now.since(since).as_secs());
+    let mut finding = found(Rule::D16, severity, what, model, pairs);
+    if !lasting {
+        let doubters = pairs.iter().map(|(by, _)| by).into_set();
+        let doubted = pairs.iter().map(|(_, name)| name).into_set();
+        if doubters.is_disjoint(&doubted) {
+            let does = if doubters.len() == 1 { "does" } else { "do" };
+            let runs = if doubted.len() == 1 { "runs" } else { "run" };
+            finding.title = format!(
+                "{} {does} not see {}, which {runs}",
+                and(doubters),
+                and(doubted)
+            );
+        } else {
+            finding.title = format!("the members do not see each other: {}", sides(model, pairs));
+        }
+    }
+    let finding = finding
+        .evidence(lines)
+        .evidence((age > 0).then(|| format!("for {age} s")));
+    if lasting {
+        finding.causes([Cause::suspected(
+            "each side runs, and says that the other does not",
+            "the network between the sides fails",
+            "each side reaches the other on port 25672: then a member paused, or was overloaded",
+        )])
+    } else {
+        finding.step(NextStep::Wait("wait a moment: members disagree while one starts or stops, and go on disagreeing if the network is cut".into()))
+    }
+}
+
+fn found(
+    rule: Rule,
+    severity: Severity,
+    what: &str,
+    model: &Model,
+    pairs: &BTreeSet<(NodeName, NodeName)>,
+) -> Finding {
+    let title = format!("{what}: {}", sides(model, pairs));
+    Finding::new(rule, severity, model.subject(), title)
+}
+
+/// `a and b on one side, c on the other`; if there are no clear sides, the members that do not see
+/// each other.
+fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
+    let torn: BTreeSet<&NodeName> = pairs.iter().flat_map(|(a, b)| [a, b]).into_set();
+    let meets = |a: &NodeName, b: &NodeName| {
+        let apart = |x: &NodeName, y: &NodeName| pairs.contains(&(x.clone(), y.clone()));
+        !apart(a, b) && !apart(b, a)
+    };
+    let mut sides: Vec<Vec<NodeName>> = Vec::new();
+    let members = model.members();
+    for name in members.iter().filter(|name| torn.contains(name)) {
+        let fits = |side: &&mut Vec<NodeName>| side.iter().all(|other| meets(other, name));
+        match sides.iter_mut().find(fits) {
+            Some(side) => side.push(name.clone()),
+            None => sides.push(vec![name.clone()]),
+        }
+    }
+    // If a member can reach a member on another side, only some links are cut.
+    let crossed = sides.iter().enumerate().any(|(at, side)| {
+        let others = sides.iter().skip(at + 1).flatten();
+        let mut links = others.flat_map(|other| side.iter().map(move |one| (one, other)));
+        links.any(|(one, other)| meets(one, other))
+    });
+    match sides.as_slice() {
+        _ if crossed => {
+            let cut: BTreeSet<(&NodeName, &NodeName)> = pairs
+                .iter()
+                .map(|(a, b)| if a < b { (a, b) } else { (b, a) })
+                .into_set();
+            let cut = cut.iter().map(|(a, b)| format!("{a} and {b}"));
+            format!("{} do not see each other", and(cut))
+        }
+        [one, other] => format!("{} on one side, {} on the other", and(one), and(other)),
+        many => many.iter().map(and).collect::<Vec<_>>().join(" | "),
+    }
+}
+
+/// Reports members that do not answer and that their peers disagree about: they may be going down.
+fn doubts(model: &Model, now: Moment) -> Vec<Finding> {
+    model
+        .members()
+        .iter()
+        .filter(|name| model.is_disputed(name, now))
+        .filter_map(|name| {
+            let since = model.disagreements.get(name)?.since;
+            let says: Vec<String> = model
+                .views_on(name, now)
+                .filter_map(|(host, report)| {
+                    let word = if report.node(name)?.running? {
+                        "running"
+                    } else {
+                        "not running"
+                    };
+                    Some(format!("{host} sees it {word}"))
+                })
+                .collect();
+            let title = format!("the other members disagree on whether {name} runs");
+            let age = now.since(since).as_secs();
+            Some(
+                Finding::new(
+                    Rule::D16,
+                    Severity::Warning,
+                    Subject::Node(name.clone()),
+                    title,
+                )
+                .evidence(says)
+                .evidence((age > 0).then(|| format!("for {age} s")))
+                .follows(Root::member(name)),
+            )
+        })
+        .collect()
+}

@@ -1,0 +1,47 @@
+//! Owns D15: a member runs, but reports no statistics although other members do.
+
+use crate::causes::cause::Cause;
+use crate::findings::draft::Finding;
+use crate::findings::{Check, Severity};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::text::words::and;
+use rmqtop_model::{Model, Moment, NodeState, NodeView, SourceKind};
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Management],
+    D15 [ByMemberRun] {
+        title: "a member reports no statistics",
+        impact: "Faults that only its statistics show go unreported",
+        more: "Its memory, its disk and the figures of its queues and connections are missing, so totals \
+            are too low.",
+        needs: "The management API of another member, and an rmqtop that has watched for 20 seconds: \
+            `check` cannot tell it from a member that has just started.",
+        next: "Enable the plugin rabbitmq_management_agent there, and compare \
+            `management_agent.disable_metrics_collector` with the other members.",
+        origin: "RabbitMQ documentation, Management Plugin: clustering.",
+    }
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let bare = model.uncounted_members(now);
+    if bare.is_empty() {
+        return Vec::new();
+    }
+    let nodes = model.nodes(now).into_iter();
+    let running = nodes.filter(|node| node.state == NodeState::Running);
+    let (with, without): (Vec<_>, Vec<_>) = running.partition(|node| node.stats.is_some());
+    let is_odd = |node: &&NodeView<'_>| !with.is_empty() && bare.contains(&&node.name);
+    let finding = |node: &NodeView<'_>| {
+        let title = format!("{} runs, but reports no statistics", node.name);
+        let others = and(with.iter().map(|other| &other.name));
+        Finding::new(Rule::D15, Severity::Info, node.subject(), title)
+            .evidence([format!("statistics are available for {others}")])
+            .causes([Cause::suspected(
+                "only this member has none",
+                "the plugin rabbitmq_management_agent is off there, or its collector has failed",
+                "`rabbitmq-plugins list -e` shows it there, and the node's log has no crash of it",
+            )])
+    };
+    without.iter().filter(is_odd).map(finding).collect()
+}

@@ -1,0 +1,77 @@
+//! Q22: one consumer of a queue is stalled, while others work.
+
+use super::clients::{describe, whereabouts};
+use crate::causes::cause::Cause;
+use crate::findings::draft::Finding;
+use crate::findings::{Check, Severity};
+use crate::rules::symptoms::{queue_label, seconds};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::text::words::count;
+use rmqtop_model::{ConsumingClient, IntoTree, Model, Moment, QueueFlow, SourceKind, Subject};
+use rmqtop_runbooks::Runbook;
+use std::collections::BTreeSet;
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Flow],
+    Q22 [] {
+        title: "one consumer acknowledges nothing, while others work",
+        impact: "The messages that it holds reach no other consumer",
+        needs: "The management API with statistics, and consumers that use AMQP 0-9-1.",
+        next: "Restart that client, or close its connection (connection-close); either requeues what it holds. Give it a prefetch limit.",
+        plans: [ConnectionClose],
+        origin: "RabbitMQ documentation, Consumer Prefetch.",
+    }
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    model
+        .sampled_queues(now)
+        .iter()
+        .filter_map(|queue| finding(model, queue))
+        .collect()
+}
+
+fn finding(model: &Model, queue: &QueueFlow) -> Option<Finding> {
+    // An alarm keeps the broker from reading the acknowledgements of a client that also publishes.
+    let stalled = queue
+        .close_look
+        .as_ref()?
+        .stalled
+        .iter()
+        .filter(|consumer| !consumer.client.is_blocked);
+    let idle = stalled.clone().map(|consumer| consumer.seconds).min()?;
+    let held: u64 = stalled.clone().map(|consumer| consumer.held).sum();
+    let clients: Vec<ConsumingClient> = stalled.map(|consumer| consumer.client.clone()).collect();
+    let title = format!(
+        "{} on {}: {} held, none acknowledged for {}",
+        describe(model, &clients),
+        queue_label(&queue.vhost, &queue.name),
+        count(held, "message"),
+        seconds(idle)
+    );
+    let connections: BTreeSet<&str> = clients
+        .iter()
+        .map(|client| client.connection.raw())
+        .into_set();
+    Some(
+        Finding::new(Rule::Q22, Severity::Warning, queue.subject(), title)
+            .evidence(whereabouts(model, &clients))
+            .causes([Cause::suspected(
+                "the queue's other consumers work",
+                "it hangs, or never acknowledges",
+                "one task or batch takes it this long",
+            )])
+            .also_about(
+                clients
+                    .iter()
+                    .map(|client| client.identity(model).application),
+            )
+            .also_about(
+                clients
+                    .iter()
+                    .map(|client| Subject::Connection(client.connection.clone())),
+            )
+            .answered_by(Runbook::ConnectionClose.command().words(connections)),
+    )
+}

@@ -1,0 +1,304 @@
+//! Queues that do not drain: Q4 (no consumer), Q5 (a loop), Q7 (stalled consumers) and Q12 (growth). The model
+//! decides; this puts its answer into words, for the findings and for the queue's details.
+
+mod remedy;
+
+pub(crate) use remedy::{needs_permission, on_queue};
+
+use super::clients;
+use crate::findings::accepted::capped;
+use crate::findings::claims::Claim;
+use crate::findings::draft::{Finding, Root};
+use crate::findings::{Check, Severity};
+use crate::rules::symptoms::queue_label;
+use crate::rules::{Rule, applications, define_check};
+use rmqtop_model::queues::is_unavailable;
+use rmqtop_model::text::format::{age, rate};
+use rmqtop_model::text::words::count;
+use rmqtop_model::{
+    ApplicationName, DrainObstacle, IntoTree, Model, Moment, Overflow, QueueRow, SourceKind,
+    Subject, Supply, Symptom, Undrained,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Flow],
+    Q4 [] {
+        title: "a queue has been growing since its last consumer left",
+        impact: "Messages wait until a consumer connects again",
+        more: "If they fill the memory or the disk of a member, publishers are blocked everywhere.",
+        needs: "The management API with statistics. The brokers' logs show consumers that are turned away.",
+        next: "Start the application that consumes it. If the broker turns it away, the finding says why.",
+        origin: "RabbitMQ documentation, Consumers.",
+    }
+    Q5 [] {
+        title: "a queue delivers the same messages again and again",
+        impact: "Its consumers repeat their work, and the messages behind these may wait for ever",
+        needs: "The statistics of at most 2000 queues.",
+        next: "Stop the consumer, set the message aside with queue-move --limit 1, and start it again. Let \
+            it reject such messages without requeueing them.",
+        plans: [QueueMove],
+        origin: "RabbitMQ documentation, Quorum Queues: poison message handling.",
+    }
+    Q7 [] {
+        title: "the consumers of a queue acknowledge nothing",
+        impact: "Its messages wait, and the broker keeps those that the consumers hold",
+        needs: "The statistics of at most 2000 queues.",
+        next: "Restart the consumers that the finding names; that requeues what they hold. If a message may \
+            take this long, accept the finding.",
+        origin: "RabbitMQ documentation, Consumer Acknowledgements: channel prefetch.",
+    }
+    Q12 [Late] {
+        title: "a queue keeps growing",
+        impact: "Its messages wait longer and longer",
+        more: "If they fill the memory or the disk of a member, publishers are blocked everywhere.",
+        needs: "The management API with statistics.",
+        next: "Add as many consumers as the finding says. Streams and delay queues are not reported; accept \
+            the finding for another queue that is meant to fill up.",
+        origin: "Alert rules of the RabbitMQ cluster operator: QueueIsGrowing.",
+    }
+};
+
+/// A limit that is further away is not worth a line.
+const FAR: Duration = Duration::from_hours(168);
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut by_rule: BTreeMap<Rule, Vec<Finding>> = BTreeMap::new();
+    for found in model.undrained_queues(now) {
+        if found.symptom.is_some() {
+            let finding = explain(model, &found, now);
+            by_rule.entry(finding.rule).or_default().push(finding);
+        }
+    }
+    let all = by_rule.into_values();
+    all.flat_map(|found| capped(model, found)).collect()
+}
+
+/// The finding about this queue; it is info while its state may still be normal.
+pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Finding {
+    let queue = &found.queue;
+    // The row beside it may be newer than the samples.
+    let row = model
+        .queue_row(&queue.subject())
+        .filter(|_| model.queues.seen_at() > model.flow.seen_at());
+    let figures = row.map(QueueRow::figures).filter(|row| {
+        row.messages.is_some() && row.consumers == queue.figures.consumers && !model.counts_apart
+    });
+    let figures = figures.unwrap_or(queue.figures);
+    let name = queue_label(&queue.vhost, &queue.name);
+    let messages = count(figures.messages.unwrap_or(0), "message");
+    let (rule, title) = match found.symptom {
+        Some(Symptom::Deserted) => (
+            Rule::Q4,
+            format!("{name} has no consumer, and holds {messages}"),
+        ),
+        Some(Symptom::Looping) if figures.unacknowledged == Some(0) => (
+            Rule::Q5,
+            format!("{name} has delivered the same messages again and again"),
+        ),
+        Some(Symptom::Looping) => (
+            Rule::Q5,
+            format!("{name} delivers the same messages again and again"),
+        ),
+        Some(Symptom::Stalled) => (
+            Rule::Q7,
+            format!("the consumers of {name} acknowledge nothing"),
+        ),
+        Some(Symptom::Growing) | None => (
+            Rule::Q12,
+            format!("{name} keeps growing: it holds {messages}"),
+        ),
+    };
+    let may_delay =
+        rule == Rule::Q12 && found.obstacle == DrainObstacle::NoConsumer && queue.may_delay();
+    let severity = if found.symptom.is_none() || may_delay {
+        Severity::Info
+    } else {
+        Severity::Warning
+    };
+    let state = format!(
+        "in vhost {}: {} ready, {} unacknowledged, {}",
+        queue.vhost,
+        figures.ready.unwrap_or(0),
+        figures.unacknowledged.unwrap_or(0),
+        count(figures.consumers.unwrap_or(0), "consumer")
+    );
+    dated(
+        Finding::new(rule, severity, queue.subject(), title),
+        model,
+        found,
+    )
+    .evidence([state])
+    .evidence(progress(found))
+    .evidence(outlook(model, found, now))
+    .evidence(machines(model, found))
+    .causes(remedy::causes(model, found, now))
+    .also_about(culprits(model, found))
+    .follows(root(model, found, rule, now))
+}
+
+/// The finding that explains this one, if it is reported.
+fn root(model: &Model, found: &Undrained<'_>, rule: Rule, now: Moment) -> Root {
+    let queue = &found.queue;
+    let is_blocked = queue.clients().iter().any(|client| client.is_blocked);
+    let alarms = model.alarms(now).into_iter();
+    let mut alarms = alarms.filter(|_| is_blocked && rule == Rule::Q7);
+    if let DrainObstacle::TurnedAway(error) = &found.obstacle {
+        applications::root(error)
+    } else if let Some(alarm) = alarms.next() {
+        Root::new(Rule::D10, Subject::Node(alarm.node))
+    } else if queue
+        .close_look
+        .as_ref()
+        .is_some_and(|look| !look.stalled.is_empty())
+    {
+        Root::new(Rule::Q22, queue.subject())
+    } else {
+        Root::new(Rule::Q13, queue.subject())
+    }
+}
+
+/// Adds what a newer list could contradict, and since when its messages have waited.
+fn dated(finding: Finding, model: &Model, found: &Undrained<'_>) -> Finding {
+    let finding = finding.claiming(match found.symptom {
+        Some(Symptom::Deserted) => Claim::Deserted,
+        Some(Symptom::Looping) => Claim::Looping,
+        // A consumer that hoards takes all that arrives, so its rate proves no recovery.
+        Some(Symptom::Stalled) if found.obstacle != DrainObstacle::Hoarding => Claim::Stalled,
+        Some(Symptom::Stalled | Symptom::Growing) | None => {
+            Claim::Backlog(found.queue.figures.messages.unwrap_or(0))
+        }
+    });
+    match model.flow.seen_at() {
+        Some(read_at) if finding.rule != Rule::Q12 && !found.waited.is_zero() => {
+            finding.began(read_at.earlier(found.waited))
+        }
+        _ => finding,
+    }
+}
+
+/// Only the first few clients are known.
+fn machines(model: &Model, found: &Undrained<'_>) -> Option<String> {
+    let clients = found.queue.clients();
+    let known = clients::whereabouts(model, clients)?;
+    let may_lack_some =
+        clients.len() > 2 && found.queue.figures.consumers > Some(clients.len() as u64);
+    Some(if may_lack_some {
+        format!("{known}; the queue's details list the other consumers")
+    } else {
+        known
+    })
+}
+
+/// The applications that keep the queue from draining.
+fn culprits(model: &Model, found: &Undrained<'_>) -> BTreeSet<ApplicationName> {
+    if let DrainObstacle::TurnedAway(error) = &found.obstacle {
+        return error.clients();
+    }
+    let clients = found.queue.clients().iter();
+    clients
+        .map(|client| client.identity(model).application)
+        .into_set()
+}
+
+/// What has and has not happened.
+fn progress(found: &Undrained<'_>) -> Option<String> {
+    if let DrainObstacle::Loop(repeats) = found.obstacle {
+        let finished = match repeats.finished {
+            0 => "no acknowledgement".to_owned(),
+            some => count(some, "acknowledgement"),
+        };
+        let span = age(Duration::from_secs(repeats.seconds));
+        return Some(format!(
+            "{} redeliveries and {finished} in {span}",
+            repeats.count
+        ));
+    }
+    let is_stuck = !matches!(
+        found.obstacle,
+        DrainObstacle::Slow(_) | DrainObstacle::Rework(_)
+    ) && !found.waited.is_zero()
+        && !found.queue.has_uncounted_consumers()
+        && (found.queue.was_consumed || found.obstacle != DrainObstacle::NoConsumer);
+    let again = match found.redelivered {
+        0 => String::new(),
+        some => format!(", and {some} came back after delivery"),
+    };
+    is_stuck.then(|| {
+        format!(
+            "no message was acknowledged for {}{again}",
+            age(found.waited)
+        )
+    })
+}
+
+/// How fast it grows, and the first limit that it will reach.
+fn outlook(model: &Model, found: &Undrained<'_>, now: Moment) -> Option<String> {
+    let (queue, growth) = (&found.queue, found.growth);
+    let (settings, figures) = (queue.settings(), queue.figures);
+    let then = match settings.overflow {
+        Overflow::DropHead if settings.dead_letter.is_some() => "dead-letters its oldest messages",
+        Overflow::DropHead => "drops its oldest messages",
+        Overflow::Reject | Overflow::RejectAndDeadLetter => "refuses new messages",
+    };
+    if settings
+        .max_length
+        .is_some_and(|most| figures.ready >= Some(most))
+    {
+        return Some(format!("it has reached its max-length, and {then}"));
+    }
+    if growth <= 0.0 {
+        return None;
+    }
+    let size = figures.bytes.zip(figures.messages);
+    let size = size.and_then(|(bytes, messages)| bytes.checked_div(messages));
+    let fitting = |bytes: u64| bytes.checked_div(size?);
+    let by_length = settings.max_length.zip(figures.ready);
+    let by_length = by_length.map(|(most, ready)| {
+        (
+            most.saturating_sub(ready),
+            format!("its max-length, and then {then}"),
+        )
+    });
+    let by_size = settings.max_bytes.zip(queue.ready_bytes);
+    let by_size = by_size.and_then(|(most, used)| fitting(most.saturating_sub(used)));
+    let by_size = by_size.map(|room| (room, format!("its max-length-bytes, and then {then}")));
+    let by_disk = queue.nodes.iter().filter_map(|node| {
+        let left = Supply::Disk.left(model.node(node, now).stats?)?;
+        Some((fitting(left)?, format!("the disk limit of {node}")))
+    });
+    let first = by_length.into_iter().chain(by_size).chain(by_disk).min();
+    let limit = first.and_then(|(room, limit)| {
+        let left = Duration::try_from_secs_f64(room as f64 / growth).ok()?;
+        (left < FAR).then(|| format!("; in about {} it reaches {limit}", age(left)))
+    });
+    Some(format!(
+        "it grows by {}{}",
+        rate(growth),
+        limit.unwrap_or_default()
+    ))
+}
+
+/// The finding that explains why the queue of this one does not drain.
+pub(crate) fn explaining(
+    model: &Model,
+    finding: &Finding,
+    roots: &BTreeMap<Root, Severity>,
+    now: Moment,
+) -> Option<Root> {
+    let Subject::Queue { vhost, name } = &finding.subject else {
+        return None;
+    };
+    if !matches!(
+        finding.rule,
+        Rule::Q4 | Rule::Q5 | Rule::Q7 | Rule::Q12 | Rule::F2
+    ) {
+        return None;
+    }
+    let unavailable = roots.keys().find(|root| root.rule == Rule::Q1)?;
+    let mut rows = model.queue_rows(now).0.iter();
+    rows.any(|row| row.name == *name && row.vhost == *vhost && is_unavailable(row))
+        .then(|| unavailable.clone())
+}

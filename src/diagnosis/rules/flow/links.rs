@@ -1,0 +1,112 @@
+//! Q15: a shovel or a federation link does not run.
+
+use crate::causes::cause::Cause;
+use crate::findings::accepted::capped;
+use crate::findings::draft::Finding;
+use crate::findings::{Check, Severity};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::model::freshness_limit;
+use rmqtop_model::text::words::some;
+use rmqtop_model::{BrokerLink, LinkKind, Model, Moment, Resource, Shown, SourceKind, Subject};
+use rmqtop_runbooks::Runbook;
+use std::collections::BTreeMap;
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Links],
+    Q15 [Late] {
+        title: "a shovel or federation link is down",
+        impact: "No messages cross it; a queue at its source keeps them, up to its delivery limit",
+        needs: "The plugin rabbitmq_shovel_management or rabbitmq_federation_management. Detecting a \
+            shovel that has vanished needs the tag `policymaker`.",
+        next: "Fix what the error points to: the address, login or queue at the other end. A link retries \
+            by itself; link-restart NAME does it now.",
+        plans: [LinkRestart],
+        origin: "RabbitMQ documentation, Shovel and Federation: monitoring.",
+    }
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut down: BTreeMap<_, Vec<&BrokerLink>> = BTreeMap::new();
+    let report = model.links.current(now, freshness_limit(SourceKind::Links));
+    for link in report
+        .iter()
+        .flat_map(|it| &it.links)
+        .filter(|it| !it.runs())
+    {
+        down.entry((link.kind, &link.vhost, &link.name))
+            .or_default()
+            .push(link);
+    }
+    capped(
+        model,
+        down.values()
+            .filter_map(|links| Some(with_log(finding(links)?, model, links.first()?, now)))
+            .collect(),
+    )
+}
+
+fn finding(links: &[&BrokerLink]) -> Option<Finding> {
+    let link @ BrokerLink { kind, name, .. } = *links.first()?;
+    let listed = match kind {
+        LinkKind::Shovel => Resource::Shovels,
+        LinkKind::Federation => Resource::Federation,
+    };
+    let cause = match (&link.reason, link.state.raw(), &link.node) {
+        (Some(reason), ..) => {
+            Cause::proved(SourceKind::Links, format!("the broker says: {reason}"))
+        }
+        (_, "blocked", _) => Cause::proved(
+            SourceKind::Links,
+            "its destination has a memory or disk alarm; it continues when that ends",
+        ),
+        (.., Some(node)) => Cause::not_known(format!("the log of {node}")),
+        (.., None) => Cause::proved(SourceKind::Links, "it is defined, but no member runs it"),
+    };
+    let served: Vec<&Shown> = links.iter().filter_map(|it| it.serves.as_ref()).collect();
+    let title = format!("the {kind} {name} moves no messages ({})", link.condition());
+    let finding = Finding::new(
+        Rule::Q15,
+        Severity::Warning,
+        Subject::Resource {
+            kind: listed,
+            name: name.clone(),
+        },
+        title,
+    )
+    .evidence((!served.is_empty()).then(|| format!("it feeds {}", some(served))))
+    .causes([cause]);
+    // A restart ends no alarm, and can delete the backlog of a link that is connected.
+    let may_restart = link.node.is_some() && !links.iter().any(|it| it.is_connected());
+    Some(match link.vhost.as_ref().filter(|_| may_restart) {
+        Some(vhost) => finding.answered_by(
+            Runbook::LinkRestart
+                .command()
+                .word(name)
+                .option("vhost", &vhost.0),
+        ),
+        None => finding,
+    })
+}
+
+/// The status of a link has only the kind of its error; the log has the reason.
+fn with_log(finding: Finding, model: &Model, link: &BrokerLink, now: Moment) -> Finding {
+    let errors = model.all_client_errors(now).unwrap_or_default();
+    let sign = match link.kind {
+        LinkKind::Shovel => format!("Shovel '{}' failed", link.name.raw()),
+        LinkKind::Federation => "Federation ".to_owned(),
+    };
+    let own = errors.iter().filter(|error| {
+        error.latest.words.raw().starts_with(&sign)
+            && (error.vhost.is_none() || error.vhost == link.vhost)
+    });
+    let Some(error) = own.max_by_key(|error| error.last) else {
+        return finding;
+    };
+    finding
+        .evidence([format!("the log says: {}", error.latest.words)])
+        .step(
+            "first correct what that entry names, at the other end or in the link's URI \
+             (`rabbitmqctl set_parameter`); until then a restart fails too",
+        )
+}

@@ -1,0 +1,33 @@
+//! Owns S11: the brokers refuse the canary because of a limit that holds for other clients too.
+
+use super::{by_reason, ways};
+use crate::findings::Severity;
+use crate::findings::draft::{Finding, Root};
+use crate::rules::Rule;
+use rmqtop_model::{FailureKind, Greeting, Model, Moment, SourceFailure, Subject};
+
+/// The broker says so only in words. A user's limit is the canary's own.
+pub(super) fn is_reached(failure: &SourceFailure) -> bool {
+    let words = failure.message.as_str();
+    failure.kind == FailureKind::Forbidden
+        && words.contains("connection limit (")
+        && !words.contains("user connection limit (")
+}
+
+pub(super) fn reached(model: &Model, now: Moment) -> Option<Finding> {
+    let greetings: Vec<Greeting<'_>> = ways(model)
+        .filter_map(|(way, _)| model.greeting(&way, now))
+        .collect();
+    let failures = greetings.iter().filter_map(Greeting::failure);
+    let failures: Vec<&SourceFailure> = failures.filter(|it| is_reached(it)).collect();
+    let (severity, who) = if greetings.iter().any(|it| matches!(it, Greeting::Served(_))) {
+        (Severity::Warning, "some brokers")
+    } else {
+        (Severity::Critical, "the brokers")
+    };
+    let title = format!("{who} refuse new clients: a connection limit is reached");
+    let finding = Finding::new(Rule::S11, severity, model.subject(), title)
+        .evidence(by_reason(&failures))
+        .follows(Root::new(Rule::S11, Subject::Clients));
+    (!failures.is_empty()).then_some(finding)
+}

@@ -1,0 +1,473 @@
+//! Owns S1: a source does not answer. The finding names the failing system. A failure caused by a
+//! member's state is listed under that member's finding; one that is expected from the
+//! configuration is not reported.
+
+use crate::causes::cause::Cause;
+use crate::findings::draft::{Finding, Root};
+use crate::findings::{self, Check, Severity, accepted};
+use crate::rules::broker::member::frozen;
+use crate::rules::broker::{renamed, slow};
+use crate::rules::front::{balancer, canary, server};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::changes::span;
+use rmqtop_model::{
+    Access, Demand, FailureKind, HostName, IntoTree, Liveness, Model, Moment, NodeName, NodeState,
+    Reading, Rmqtop, SourceFailure, SourceId, SourceKind, Subject, System, TlsFault,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[
+        SourceKind::Management,
+        SourceKind::Haproxy,
+        SourceKind::Services,
+    ],
+    S1 [ByPartition, ByMemberRun] {
+        title: "a data source cannot be read",
+        impact: "Faults that only this source shows go unreported",
+        more: "This source's data is missing or shown with its age, and rmqtop draws no conclusions from \
+            it.",
+        needs: "Nothing: the failed request is the evidence.",
+        next: "Correct what the evidence names: a stopped program, a password, a permission, a port or a \
+            host key.",
+        origin: "A rule of rmqtop: missing data never counts as healthy.",
+    }
+};
+
+/// A source whose pane is open is tried again within this time, whatever its failure.
+const STILL_POLLED: Duration = Duration::from_secs(70);
+
+/// A member opens its management port within this time of its start …
+const BOOT: Duration = Duration::from_secs(60);
+/// … and is gone within this time of closing it.
+const STOP: Duration = Duration::from_secs(30);
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut by_cause: BTreeMap<SharedCause<'_>, Vec<(SourceKind, &SourceFailure)>> =
+        BTreeMap::new();
+    for status in model.sources.values() {
+        let source = &status.source;
+        let (Some(failure), Some(system)) = (&status.failure, source.kind.spec().silence) else {
+            continue;
+        };
+        // An old failure of a source that is no longer polled says nothing about its current state.
+        let row = source.kind.spec();
+        let is_over = |limit| now.since(status.attempted_at) > limit;
+        let is_outdated = match row.demand {
+            Demand::Always => false,
+            Demand::Looking => {
+                let is_cut = matches!(
+                    failure.kind,
+                    FailureKind::Unreachable | FailureKind::Refused
+                );
+                let services = model.services.get(&source.host);
+                let is_back = services.and_then(Reading::seen_at) > Some(status.attempted_at);
+                is_over(row.fresh.max(STILL_POLLED))
+                    || (system == System::Host && is_cut && is_back)
+            }
+            Demand::Watchers | Demand::Plans | Demand::Runbooks => is_over(row.fresh),
+        };
+        if is_outdated {
+            continue;
+        }
+        let root = match reason(model, source, system, failure.kind, now) {
+            Reason::Known => continue,
+            Reason::Finding(root) => Some(root),
+            Reason::Nothing => None,
+        };
+        // A wrong password or a missing tag is a single fault, however many nodes and sources
+        // report it.
+        let shared = system == System::Api && failure.kind.is_of_login() && root.is_none();
+        // So is an upgrade of rmqtop, which outdates the probes of all hosts at once.
+        let is_probe = failure.kind.is_of_probe();
+        let cause = SharedCause {
+            system: if is_probe { System::Host } else { system },
+            host: (!shared && !is_probe).then_some(&source.host),
+            kind: if is_probe {
+                FailureKind::Probe
+            } else {
+                failure.kind
+            },
+            root,
+        };
+        let met = (source.kind, failure);
+        by_cause.entry(cause).or_default().push(met);
+    }
+    let is_blind = findings::is_blind(model, now);
+    let found = by_cause.into_iter().map(|(cause, met)| {
+        let found = finding(model, &cause, &met, now);
+        let severity = if is_blind && found.severity == Severity::Warning {
+            Severity::Unknown
+        } else {
+            found.severity
+        };
+        Finding { severity, ..found }
+    });
+    found.collect()
+}
+
+/// The finding for the failed readings that no rule reports. A console tries them again, but a single look has only
+/// this one answer, and must not call the cluster healthy without it.
+pub fn unanswered(model: &Model, now: Moment) -> Option<Finding> {
+    let mut met: Vec<(SourceKind, &SourceFailure)> = Vec::new();
+    for (source, failure) in all_failures(model) {
+        if is_unanswered(model, &source, failure.kind, now) {
+            met.push((source.kind, failure));
+        }
+    }
+    if met.is_empty() || !model.expected.is_empty() {
+        return None;
+    }
+    let lines: BTreeSet<String> = met
+        .iter()
+        .map(|(_, failure)| failure.to_string())
+        .into_set();
+    let title = format!("{} cannot be read", names(&met));
+    let mut finding =
+        Finding::new(Rule::S1, Severity::Unknown, model.subject(), title).evidence(lines);
+    accepted::mark(model, std::slice::from_mut(&mut finding), now);
+    Some(finding)
+}
+
+/// The sources that fail. Those that a console polls only rarely have no status, so their readings are asked.
+fn all_failures(model: &Model) -> Vec<(SourceId, &SourceFailure)> {
+    let statuses = model.sources.values();
+    let mut all: Vec<_> = statuses
+        .filter_map(|status| Some((status.source.clone(), status.failure.as_ref()?)))
+        .collect();
+    for host in &model.inventory.hosts {
+        let name = &host.name;
+        let rare = [
+            (
+                SourceKind::VirtualHosts,
+                model.vhosts_down.get(name).and_then(Reading::failure),
+            ),
+            (
+                SourceKind::Logins,
+                model.logins.get(name).and_then(Reading::failure),
+            ),
+            (
+                SourceKind::HaproxyCounters,
+                model.counters.get(name).and_then(Reading::failure),
+            ),
+            (
+                SourceKind::Admission,
+                model.admissions.get(name).and_then(Reading::failure),
+            ),
+            (
+                SourceKind::Listeners,
+                model.ports.get(name).and_then(Reading::failure),
+            ),
+            (SourceKind::User, model.user.failure()),
+            (SourceKind::Links, model.links.failure()),
+            (SourceKind::Flow, model.flow.failure()),
+        ];
+        for (kind, failure) in rare {
+            all.extend(failure.map(|failure| (SourceId::new(kind, name.clone()), failure)));
+        }
+    }
+    all
+}
+
+/// Whether a source that this operator can usually read has failed, and no finding says so or explains it.
+fn is_unanswered(model: &Model, source: &SourceId, kind: FailureKind, now: Moment) -> bool {
+    let is_of_node = matches!(
+        source.kind,
+        SourceKind::VirtualHosts | SourceKind::Logins | SourceKind::Listeners
+    );
+    let system = if is_of_node || source.kind.is_of_cluster() {
+        System::Api
+    } else if source.kind == SourceKind::HaproxyCounters {
+        System::Haproxy
+    } else {
+        System::Host
+    };
+    // A tool that needs root fails in this way for any other login, and so does a list that needs statistics.
+    let may_be_barrier = kind == FailureKind::Server
+        && (system == System::Host || (source.kind.is_listing() && model.keeps_no_statistics(now)));
+    let is_reported = model.sources.values().any(|other| {
+        other.failure.is_some()
+            && other.source.host == source.host
+            && other.source.kind.spec().silence == Some(system)
+    });
+    let row = source.kind.spec();
+    (row.silence.is_none() || row.demand == Demand::Watchers)
+        && !(kind.is_barrier() || may_be_barrier || is_reported)
+        && matches!(reason(model, source, system, kind, now), Reason::Nothing)
+}
+
+/// A cause shared by several sources; without a host, it concerns the whole cluster.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct SharedCause<'a> {
+    system: System,
+    host: Option<&'a HostName>,
+    kind: FailureKind,
+    /// The finding that explains it.
+    root: Option<Root>,
+}
+
+fn finding(
+    model: &Model,
+    cause: &SharedCause<'_>,
+    met: &[(SourceKind, &SourceFailure)],
+    now: Moment,
+) -> Finding {
+    let lines: BTreeSet<String> = met
+        .iter()
+        .map(|(_, failure)| failure.to_string())
+        .into_set();
+    let host = cause.host.map(|host| Subject::Host(host.clone()));
+    let subject = host.unwrap_or_else(|| model.subject());
+    let mut finding = Finding::new(Rule::S1, severity(cause.kind), subject, title(cause, met));
+    finding.failure = Some(cause.kind);
+    finding.blames_certificate = met.iter().any(|(_, failure)| failure.is_of_lapse());
+    finding
+        .case(cause.kind)
+        .evidence(lines)
+        // A consequence needs no cause of its own: its root finding is the cause.
+        .causes(why(model, cause, met, now).filter(|_| cause.root.is_none()))
+        .follows(cause.root.clone())
+}
+
+/// Names the system and, if known, how it fails.
+fn title(cause: &SharedCause<'_>, met: &[(SourceKind, &SourceFailure)]) -> String {
+    let system = match (cause.system, cause.host) {
+        (System::Host, None) => return probe_title(met),
+        (System::Api, None) => "the management API".to_owned(),
+        (System::Api, Some(host)) => format!("the management API of {host}"),
+        (System::Haproxy, host) => {
+            let host = host.map_or_else(String::new, |host| format!(" on {host}"));
+            format!("the stats endpoint of HAProxy{host}")
+        }
+        (System::Amqp, host) => {
+            let host = host.map_or_else(String::new, |host| format!(" through {host}"));
+            format!("the AMQP handshake{host}")
+        }
+        (System::Broker, host) => {
+            let host = host.map_or_else(String::new, |host| format!(" on {host}"));
+            format!("the AMQP handshake with the broker{host}")
+        }
+        (System::Host, Some(host))
+            if matches!(
+                cause.kind,
+                FailureKind::Refused | FailureKind::Login | FailureKind::HostKey
+            ) =>
+        {
+            return format!("SSH to {host} fails");
+        }
+        (System::Host | System::Node, host) => {
+            let host = host.map_or_else(String::new, |host| format!(" of {host}"));
+            return format!("{}{host} cannot be read", names(met));
+        }
+    };
+    let of_all = |(kind, _): &(SourceKind, &SourceFailure)| *kind != SourceKind::Management;
+    if cause.system == System::Api && !cause.kind.is_of_login() && met.iter().all(of_all) {
+        // The API answers, but requests that involve all members are slow or fail.
+        let host = cause
+            .host
+            .map_or_else(String::new, |host| format!(" from {host}"));
+        return format!("{} cannot be read{host}", names(met));
+    }
+    let own = [
+        (
+            FailureKind::Unauthorized,
+            "refuses the user or the password",
+        ),
+        (FailureKind::Forbidden, "denies this user access"),
+        (FailureKind::Secret, "needs a password"),
+        (FailureKind::Mute, "accepts connections but does not answer"),
+        (
+            FailureKind::Refused,
+            "cannot be read: nothing listens there",
+        ),
+    ];
+    let is_amqp = matches!(cause.system, System::Amqp | System::Broker);
+    match own.iter().find(|(kind, _)| *kind == cause.kind && !is_amqp) {
+        Some((_, does)) => format!("{system} {does}"),
+        None if cause.kind == FailureKind::Tls => format!("TLS to {system} fails"),
+        None if is_amqp => format!("{system} fails"),
+        None => format!("{system} cannot be read"),
+    }
+}
+
+fn probe_title(met: &[(SourceKind, &SourceFailure)]) -> String {
+    let is_outdated = met
+        .iter()
+        .all(|(_, failure)| failure.kind == FailureKind::OutdatedProbe);
+    let fault = if is_outdated {
+        "is outdated"
+    } else {
+        "does not run"
+    };
+    format!("the probe {fault}, so its host cannot be read")
+}
+
+/// Lists the sources that cannot be read.
+fn names(met: &[(SourceKind, &SourceFailure)]) -> String {
+    let names: BTreeSet<String> = met.iter().map(|(kind, _)| kind.words()).into_set();
+    names.into_iter().collect::<Vec<_>>().join(", ")
+}
+
+/// What explains the failure of a source.
+enum Reason {
+    /// The configuration intends it, or another finding already reports it.
+    Known,
+    /// This finding.
+    Finding(Root),
+    /// Nothing.
+    Nothing,
+}
+
+fn reason(
+    model: &Model,
+    source: &SourceId,
+    system: System,
+    kind: FailureKind,
+    now: Moment,
+) -> Reason {
+    if kind.is_of_probe() {
+        return Reason::Nothing;
+    }
+    let host = &source.host;
+    let entry = model.inventory.host(host);
+    // The releases that hide their feature flags from a monitoring user have only one metadata store.
+    let is_barred = kind == FailureKind::NotConfigured
+        && (source.kind == SourceKind::MetadataStore
+            || entry.is_some_and(|entry| entry.access == Access::None));
+    let is_reported = system == System::Haproxy && balancer::tells(model, host, now);
+    if is_barred || is_reported || canary::tells(model, source, now) {
+        return Reason::Known;
+    }
+    let node = entry.and_then(|entry| entry.node.as_ref());
+    // An address in front of several members does not belong to any one of them.
+    let node = node.filter(|node| model.inventory.host_of(node).is_some());
+    if let Some(node) = node {
+        let view = model.node(node, now);
+        // `rabbitmqctl` is run only while a node is suspect, and its own API has since confirmed
+        // that it is running.
+        if source.kind == SourceKind::NodeStatus && view.known.own_runs {
+            return Reason::Known;
+        }
+        if matches!(system, System::Api | System::Broker)
+            && (model.is_blank_member(node, now) || renamed::impostor(model, &view, now).is_some())
+        {
+            return Reason::Finding(Root::member(node));
+        }
+        let silent = model.liveness(host, now) == Liveness::Silent;
+        let is_api = system == System::Api && !(kind.is_of_login() && view.member != Some(false));
+        let is_its_own = is_api || matches!(system, System::Node | System::Broker);
+        let away = view.state != NodeState::Running || view.draining == Some(true);
+        let stranger = view.member == Some(false);
+        if (silent && view.state != NodeState::Running) || (is_its_own && (away || stranger)) {
+            return Reason::Finding(Root::member(node));
+        }
+        if is_api && let Some(root) = server::shut(model, &view, now) {
+            return Reason::Finding(root);
+        }
+    }
+    let frozen = entry.and_then(|entry| frozen::root(model, entry, now));
+    if let Some(root) = frozen.filter(|_| kind.is_silence()) {
+        return Reason::Finding(root);
+    }
+    let is_silent = model.liveness(host, now) == Liveness::Silent;
+    if is_silent && balancer::tells(model, host, now) {
+        return Reason::Finding(Root::balancer(host));
+    }
+    let is_late = system == System::Api && kind.is_silence();
+    let root = is_late.then(|| delay_root(model, now)).flatten();
+    root.map_or(Reason::Nothing, Reason::Finding)
+}
+
+/// A member that has just stopped answering delays all responses until its peers notice, and so does a slow one.
+fn delay_root(model: &Model, now: Moment) -> Option<Root> {
+    let holds_up = |state| matches!(state, NodeState::Unreachable | NodeState::Hung);
+    let holder = model
+        .nodes(now)
+        .into_iter()
+        .find(|node| holds_up(node.state));
+    holder
+        .map(|node| Root::member(&node.name))
+        .or_else(|| slow::root(model, now))
+}
+
+fn severity(kind: FailureKind) -> Severity {
+    if kind == FailureKind::HostKey {
+        Severity::Critical
+    } else {
+        Severity::Warning
+    }
+}
+
+/// The management port also closes while a member stops, starts or is drained.
+pub(crate) fn plugin_off(model: &Model, node: &NodeName, now: Moment) -> Option<Cause> {
+    let last = model.changes.of_member(node);
+    let is_settled = last.is_none_or(|change| span::between(change.at, now.wall) > BOOT);
+    is_settled.then(|| {
+        Cause::suspected(
+            "the node runs",
+            "the plugin rabbitmq_management is off there, or listens on a port other than the configured `port`",
+            "it is just starting or stopping, or was drained",
+        )
+    })
+}
+
+/// What the failure itself says, if that is more than the title does.
+fn why(
+    model: &Model,
+    cause: &SharedCause<'_>,
+    met: &[(SourceKind, &SourceFailure)],
+    now: Moment,
+) -> Option<Cause> {
+    let (source, failure) = met.first()?;
+    let words = match cause.kind {
+        FailureKind::Refused if cause.system == System::Api => {
+            // A member that stops closes this port first, and its peers notice only then.
+            let host = model.inventory.host(cause.host?)?;
+            let status = model.source(*source, &host.name)?;
+            let has_lasted = status.answered_at.is_none_or(|at| now.since(at) > STOP);
+            return plugin_off(model, host.node.as_ref()?, now).filter(|_| has_lasted);
+        }
+        FailureKind::Refused if cause.system == System::Host => {
+            "sshd is not running there, or listens on another port"
+        }
+        FailureKind::Slow => "it is overloaded",
+        FailureKind::HeldUp => {
+            "a member does not answer, and the others wait for it until net_ticktime expires"
+        }
+        FailureKind::Unreachable => "no route, or the name does not resolve",
+        FailureKind::Lost => "the connection was cut",
+        FailureKind::Unauthorized => {
+            "the user or the password is wrong; no further attempts for now"
+        }
+        FailureKind::Forbidden if cause.system == System::Api => {
+            "the user lacks the tag `monitoring`"
+        }
+        FailureKind::Forbidden => "the user has no permission to see it",
+        FailureKind::Absent => "the endpoint, the program or the file does not exist there",
+        FailureKind::Malformed => "the answer is not that of the expected program",
+        FailureKind::HostKey => {
+            "the host was reinstalled, or somebody is intercepting the connection: compare the key \
+            before accepting it"
+        }
+        FailureKind::Login => "the SSH key is not accepted there",
+        FailureKind::Forward => {
+            "it is reached through SSH (`via_ssh`), which refuses the connection or forwards no ports"
+        }
+        FailureKind::Tls => TlsFault::of(failure.message.as_str()).cause(),
+        FailureKind::Probe | FailureKind::OutdatedProbe => &format!(
+            "a probe fits one release and configuration: install what {} prints",
+            model.aim.quoted(Rmqtop::Probe)
+        ),
+        FailureKind::Secret => "the password could not be read",
+        FailureKind::Refused
+        | FailureKind::Timeout
+        | FailureKind::Mute
+        | FailureKind::Server
+        | FailureKind::TooLarge
+        | FailureKind::NotConfigured
+        | FailureKind::Local => return None,
+    };
+    Some(Cause::proved(*source, words))
+}

@@ -1,0 +1,110 @@
+//! The detectors, which notice an outage by its effect on messages and clients, and the passes that keep their
+//! list short.
+
+mod given_log;
+pub(crate) mod lagging;
+pub(crate) mod log_hints;
+pub(crate) mod ports;
+pub(crate) mod reconnects;
+pub(crate) mod repeats;
+mod stop_clues;
+pub(crate) mod stopped;
+pub mod vanishing;
+
+use super::Rule;
+use crate::findings::Severity;
+use crate::findings::draft::{Finding, Root};
+use rmqtop_model::text::format::age;
+use rmqtop_model::{Model, Ordered, QueueName, VhostName};
+use std::cmp::Reverse;
+use std::time::Duration;
+
+/// How many further cases a finding lists.
+const LISTED: usize = 5;
+
+pub(super) fn seconds(count: u64) -> String {
+    age(Duration::from_secs(count))
+}
+
+/// `orders`, or `orders (vhost shop)`.
+pub(super) fn queue_label(vhost: &VhostName, name: &QueueName) -> String {
+    if vhost.0.raw() == "/" {
+        name.to_string()
+    } else {
+        format!("{name} (vhost {vhost})")
+    }
+}
+
+/// Drops the symptoms that a rule reports in full.
+pub(crate) fn drop_explained(found: &mut Vec<Finding>) {
+    let all: Vec<Root> = found.iter().map(Finding::as_root).collect();
+    found.retain(|finding| {
+        // A rule that knows an entry or a port quotes it itself.
+        if matches!(finding.rule, Rule::F3 | Rule::F4) {
+            let root = finding.part_of.as_ref();
+            return root.is_none_or(|root| all.iter().all(|other| other.rule != root.rule));
+        }
+        let is_alike = |other: &Root| {
+            other.subject == finding.subject
+                && matches!(other.rule, Rule::Q4 | Rule::Q12 | Rule::Q13)
+        };
+        finding.rule != Rule::F5 || finding.severity > Severity::Info || !all.iter().any(is_alike)
+    });
+}
+
+pub(crate) fn merge_loose(model: &Model, found: &mut Vec<Finding>) {
+    for rule in [Rule::F2, Rule::F3, Rule::F4, Rule::F6] {
+        merge(model, found, rule);
+    }
+}
+
+/// Leaves one unexplained finding of this rule: the gravest, and of those the newest. It lists the others.
+fn merge(model: &Model, found: &mut Vec<Finding>, rule: Rule) {
+    let is_loose = |finding: &mut Finding| finding.rule == rule && finding.consequence_of.is_none();
+    let mut loose: Vec<Finding> = found.extract_if(.., is_loose).collect();
+    loose.order_by_key(|finding| {
+        Reverse((
+            finding.severity,
+            finding.span.began.filter(|_| rule == Rule::F2),
+        ))
+    });
+    let mut loose = loose.into_iter();
+    let Some(mut first) = loose.next() else {
+        return;
+    };
+    if rule == Rule::F2 {
+        let others = loose
+            .as_slice()
+            .iter()
+            .filter(|other| other.severity == first.severity);
+        first
+            .also_about
+            .extend(others.flat_map(Finding::things).cloned());
+    }
+    // Jobs end all day, and share one finding.
+    if rule == Rule::F2 && first.severity == Severity::Info {
+        let own = std::mem::replace(&mut first.subject, model.subject());
+        first.also_about.push(own);
+    }
+    if rule == Rule::F2 && loose.len() > 0 {
+        first.title = format!("{}; likewise {} more", first.title, loose.len());
+    }
+    let unlisted = loose.len().saturating_sub(LISTED);
+    let others = loose
+        .take(LISTED)
+        .map(|other| {
+            match other
+                .next_step()
+                .filter(|step| Some(*step) != first.next_step())
+            {
+                Some(step) => format!("also: {}; for that: {}", other.title, step.words()),
+                None => format!("also: {}", other.title),
+            }
+        })
+        .collect::<Vec<_>>();
+    found.push(
+        first
+            .evidence(others)
+            .evidence((unlisted > 0).then(|| format!("and {unlisted} more"))),
+    );
+}

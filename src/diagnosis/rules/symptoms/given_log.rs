@@ -1,0 +1,127 @@
+//! What `check --broker-log` has read (A10), and what repeated at the end of a log that is no longer current (F6).
+
+use super::repeats;
+use crate::causes::cause::{Cause, NextStep, Proof};
+use crate::findings::Severity;
+use crate::findings::draft::Finding;
+use crate::remedies::client_remedy;
+use crate::rules::Rule;
+use crate::rules::broker::admission::denials;
+use rmqtop_model::logs::client_errors::repeating;
+use rmqtop_model::text::format::age;
+use rmqtop_model::{ErrorReason, FailedBoot, GivenLog, Model, Moment, NodeState};
+use std::time::Duration;
+
+pub(super) fn findings(model: &Model, now: Moment) -> Vec<Finding> {
+    if model.given_logs.is_empty() {
+        return Vec::new();
+    }
+    let past = |ago: Duration, times: u64, words: &str| {
+        Finding::new(
+            Rule::F6,
+            Severity::Info,
+            model.subject(),
+            format!(
+                "until its end, {} ago, the given log has {times} times: {words}",
+                age(ago)
+            ),
+        )
+    };
+    let mut found = vec![coverage(model)];
+    found.extend(
+        model
+            .given_logs
+            .iter()
+            .flat_map(|log| &log.failed_boots)
+            .map(|boot| failed_boot(model, boot, now)),
+    );
+    let ongoing = model.ongoing_denials(now);
+    for ended in Model::denials_in(model.ends_of_given_logs()) {
+        if ongoing
+            .iter()
+            .all(|known| known.denial.reason != ended.denial.reason)
+        {
+            let known = denials::explain(model, &ended, now);
+            found.push(
+                past(ended.age, ended.denial.count, ended.denial.line.as_str())
+                    .causes(known.into_iter().flat_map(|known| known.causes)),
+            );
+        }
+    }
+    let current = model.all_client_errors(now).unwrap_or_default();
+    for error in repeating(&model.ends_of_given_logs(), now) {
+        let ago = now.wall.duration_since(error.last).unsigned_abs();
+        if current
+            .iter()
+            .any(|known| known.latest.words == error.latest.words)
+        {
+            continue;
+        }
+        if error.is_harmful {
+            found.push(
+                past(ago, error.count, &error.describe())
+                    .causes([NextStep::Manual(client_remedy::advice(&error, &model.aim))]),
+            );
+        } else if error.reason == ErrorReason::Remark {
+            found.push(
+                past(ago, error.count, error.latest.words.as_str())
+                    .causes([repeats::cause(model, &error.latest.words)]),
+            );
+        }
+    }
+    found
+}
+
+fn coverage(model: &Model) -> Finding {
+    let sum = |figure: fn(&GivenLog) -> usize| model.given_logs.iter().map(figure).sum::<usize>();
+    let understood = sum(|log| log.understood);
+    let partial = sum(|log| log.partial);
+    let empty = sum(|log| usize::from(log.understood == 0));
+    let (severity, title) = match model.ends_of_given_logs().iter().map(|log| log.delay).min() {
+        None => (
+            Severity::Unknown,
+            "the given log is empty, so the brokers' errors are not known".to_owned(),
+        ),
+        Some(_) if partial * 2 > understood => (
+            Severity::Unknown,
+            format!(
+                "{partial} of the {understood} entries in the given log lack lines, as after `grep`"
+            ),
+        ),
+        Some(ended) => (
+            Severity::Info,
+            format!(
+                "the given log ends {} ago; {understood} of its {} entries were understood",
+                age(ended),
+                understood + sum(|log| log.foreign)
+            ),
+        ),
+    };
+    Finding::new(Rule::A10, severity, model.subject(), title)
+        .evidence((empty > 0 && understood > 0).then(|| format!("empty files: {empty}")))
+        .causes(
+            (severity == Severity::Unknown)
+                .then(|| NextStep::from("give the broker's log unfiltered, and for a longer time")),
+        )
+}
+
+fn failed_boot(model: &Model, boot: &FailedBoot, now: Moment) -> Finding {
+    let is_over = model
+        .nodes(now)
+        .iter()
+        .all(|node| node.state == NodeState::Running);
+    let severity = if is_over {
+        Severity::Info
+    } else {
+        Severity::Critical
+    };
+    let cause = Cause::proved(Proof::Log, boot.cause.clone().unwrap_or_default()).then(
+        boot.remedy
+            .clone()
+            .unwrap_or_else(|| "remove the cause of that error".to_owned()),
+    );
+    let title = format!("at the end of the given log, {}", boot.title);
+    Finding::new(Rule::A11, severity, model.subject(), title)
+        .case(boot.host.clone().unwrap_or_default())
+        .causes([cause])
+}

@@ -1,0 +1,190 @@
+//! F5: a consumer whose deliveries the broker does not count falls behind. Queues are judged by their depth, and the readers of
+//! streams by their lag.
+
+use super::{queue_label, seconds};
+use crate::causes::cause::Cause;
+use crate::findings::accepted::capped;
+use crate::findings::claims::Claim;
+use crate::findings::draft::Finding;
+use crate::findings::{Check, Severity};
+use crate::rules::flow::clients::{describe, whereabouts};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::text::words::{count, some};
+use rmqtop_model::{IntoTree, Model, Moment, QueueFlow, SourceKind, StalledReader, Subject};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Flow],
+    F5 [Late, Symptom] {
+        title: "a stream, MQTT or AMQP 1.0 consumer falls behind, or a new backlog has no consumer",
+        impact: "Its messages wait longer and longer",
+        needs: "The management API with statistics; for streams, the plugin rabbitmq_stream_management.",
+        next: "Read the log of the client that the finding names, and restart it if it hangs.",
+        origin: "The brokers' samples: the depth of a queue, and the data sent to a reader.",
+    }
+};
+
+/// Up to this many seconds it may be a burst, or a batch.
+const PATIENCE: u64 = 90;
+
+const fn severity(seconds: u64) -> Severity {
+    if seconds < PATIENCE {
+        Severity::Info
+    } else {
+        Severity::Warning
+    }
+}
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let readers = model
+        .current_flow(now)
+        .map_or(&[][..], |flow| &flow.stalled_readers);
+    let mut found: Vec<Finding> = model
+        .sampled_queues(now)
+        .iter()
+        .filter_map(|queue| {
+            of_queue(model, queue).or_else(|| of_unread(queue, model.flow.seen_at()?))
+        })
+        .collect();
+    for finding in readers.iter().map(|reader| of_reader(model, reader)) {
+        match found
+            .iter_mut()
+            .find(|known| known.subject == finding.subject)
+        {
+            Some(known) => known
+                .evidence
+                .push(format!("also: {}", finding.title).into()),
+            None => found.push(finding),
+        }
+    }
+    capped(model, found)
+}
+
+/// The broker does not say which connection an AMQP 1.0 consumer has.
+pub(crate) fn needs_connections(model: &Model, now: Moment) -> bool {
+    model
+        .sampled_queues(now)
+        .iter()
+        .any(|queue| queue.clients().is_empty() && queue.uncounted_backlog().is_some())
+}
+
+fn consumers(model: &Model, queue: &QueueFlow) -> String {
+    if !queue.clients().is_empty() {
+        return format!("the consumer {}", describe(model, queue.clients()));
+    }
+    if let Some(session) = queue.name.0.as_str().strip_prefix("mqtt-subscription-") {
+        return format!(
+            "the MQTT client {}",
+            session.trim_end_matches("qos1").trim_end_matches("qos0")
+        );
+    }
+    let rows = model
+        .connections
+        .last()
+        .into_iter()
+        .flat_map(|page| &page.rows);
+    let candidates = rows.filter(|row| {
+        row.vhost.as_ref() == Some(&queue.vhost)
+            && row
+                .login()
+                .uncounted
+                .is_some_and(|protocol| protocol.raw() == "AMQP 1.0")
+    });
+    let names: BTreeSet<String> = candidates
+        .filter_map(|row| {
+            Some(format!(
+                "{} of user {}",
+                model.identity_of(row).application,
+                row.user.as_ref()?
+            ))
+        })
+        .into_set();
+    if names.is_empty() {
+        "its consumer".to_owned()
+    } else {
+        format!("its consumer (the AMQP 1.0 clients there: {})", some(names))
+    }
+}
+
+fn of_queue(model: &Model, queue: &QueueFlow) -> Option<Finding> {
+    let backlog = queue.uncounted_backlog()?;
+    let title = format!(
+        "the consumers of {} fall behind: {} have piled up in {}",
+        queue_label(&queue.vhost, &queue.name),
+        count(backlog.grown, "message"),
+        seconds(backlog.seconds)
+    );
+    let cause = Cause::suspected(
+        "its backlog only grows",
+        format!(
+            "{} {}",
+            consumers(model, queue),
+            if queue.figures.unacknowledged == Some(0) {
+                "asks for no more: it hangs, or grants no credit"
+            } else {
+                "hangs, or is too slow"
+            }
+        ),
+        "this is a burst, which it works off later",
+    );
+    Some(
+        Finding::new(Rule::F5, severity(backlog.seconds), queue.subject(), title)
+            .claiming(Claim::Backlog(backlog.grown))
+            .evidence([format!(
+                "they hold {}; the broker has no count of what they finish",
+                queue.figures.unacknowledged?
+            )])
+            .causes([cause.then(
+                "restart it, which requeues what it holds; if it works, add consumers; if it gets \
+                 nothing, look for a growing Send-Q in `ss -tn` on its way",
+            )]),
+    )
+}
+
+fn of_reader(model: &Model, reader: &StalledReader) -> Finding {
+    let title = format!(
+        "the reader {} has read nothing from {} for {}, and is {} behind",
+        reader.client.describe(model),
+        queue_label(&reader.vhost, &reader.stream),
+        seconds(reader.seconds),
+        count(reader.lag, "message")
+    );
+    let cause = Cause::suspected(
+        "it is still connected",
+        "it hangs, and asks for no more",
+        "one batch takes it this long",
+    );
+    Finding::new(
+        Rule::F5,
+        severity(reader.seconds),
+        Subject::queue(&reader.vhost, &reader.stream),
+        title,
+    )
+    .evidence(whereabouts(model, std::slice::from_ref(&reader.client)))
+    .causes([
+        cause.then("restart that application; make sure that it resumes from its stored offset")
+    ])
+    .also_about([reader.client.identity(model).application])
+}
+
+/// Its consumer may be about to start, so this stays info until Q12 takes over.
+fn of_unread(queue: &QueueFlow, read_at: Moment) -> Option<Finding> {
+    let backlog = queue.unread_backlog().filter(|backlog| {
+        (60..600).contains(&backlog.seconds)
+            && !queue.may_delay()
+            && queue.minutes.ready.increase(2) > 0
+    })?;
+    let title = format!(
+        "nobody consumes {}: {} have piled up in {}",
+        queue_label(&queue.vhost, &queue.name),
+        count(backlog.grown, "message"),
+        seconds(backlog.seconds)
+    );
+    Some(
+        Finding::new(Rule::F5, Severity::Info, queue.subject(), title).step(
+            "start its consumer, or find what has begun to route messages there: a new binding, \
+             policy or routing key",).claiming(Claim::Deserted).began(read_at.earlier(Duration::from_secs(backlog.seconds))),
+    )
+}

@@ -1,0 +1,405 @@
+//! F4: a client port fails its probe. F7: the broker advertises a name that does not resolve. This machine may be kept out on
+//! purpose, and may lack the clients' CA, so a failed probe is an outage only with a sign from the clients themselves.
+
+use super::stopped::{Episode, episodes};
+use crate::causes::cause::Cause;
+use crate::findings::draft::{Finding, Root};
+use crate::findings::{Check, Severity};
+use crate::remedies::next::{on_cluster, on_member};
+use crate::rules::{Rule, define_check};
+use rmqtop_model::text::words::count;
+use rmqtop_model::{
+    ClientError, ConnectionRow, ErrorReason, HostEntry, Model, Moment, NodeState, PortFault,
+    PortProbe, Route, SourceKind, Subject,
+};
+use rmqtop_runbooks::{Runbook, advice};
+
+pub(crate) const CHECK: Check = define_check! {
+    look: check,
+    reads: &[SourceKind::Listeners],
+    F4 [Symptom] {
+        title: "a client port does not answer, or serves a broken certificate chain",
+        impact: "Clients may be unable to connect to this port too",
+        more: "It is critical if traffic has stopped, or if handshakes keep failing.",
+        needs: "The management API; for the ports of HAProxy, SSH or a current probe.",
+        next: "Open the port, enable its plugin, or complete the chain, as the finding says. If only this machine is kept \
+               out, accept the finding.",
+        origin: "A connection to each client port, without a login.",
+    }
+    F7 [Late, Symptom] {
+        title: "a member advertises a name that does not resolve",
+        impact: "Stream clients that follow this name cannot publish or read",
+        more: "It is info while other stream clients work.",
+        needs: "SSH or a current probe.",
+        next: "Correct `stream.advertised_host` in rabbitmq.conf and restart the node, or make the name resolve.",
+        origin: "RabbitMQ documentation, Stream Plugin: advertised host and port.",
+    }
+};
+
+/// The alerts of a client that distrusts the server. With TLS 1.3 the broker may fail to decrypt them.
+const OBJECTIONS: [&str; 2] = ["CLIENT ALERT", "Bad Record MAC"];
+
+struct FailedProbe<'a> {
+    host: &'a HostEntry,
+    probe: &'a PortProbe,
+    fault: &'a PortFault,
+    /// Whether another port at this address accepts connections from here.
+    has_open_neighbour: bool,
+}
+
+/// A member that is away or drained closes its ports, and has its own finding.
+fn failures(model: &Model, now: Moment) -> Vec<FailedProbe<'_>> {
+    let serves = |node| {
+        let view = model.node(node, now);
+        view.state == NodeState::Running
+            && view.draining != Some(true)
+            && model
+                .is_back_for(node, now)
+                .is_none_or(|span| span > SourceKind::Listeners.spec().interval)
+    };
+    let mut all = Vec::new();
+    for host in &model.inventory.hosts {
+        let probes = model
+            .probed_ports(&host.name, now)
+            .map_or(&[][..], |report| &report.probes);
+        for probe in probes {
+            let Some(fault) = &probe.fault else {
+                continue;
+            };
+            let is_closed = matches!(fault, PortFault::Closed(_));
+            // HAProxy's own checks judge the ports behind it.
+            let is_entrance =
+                probe.leads_to.is_some() || !is_closed || !is_balanced(model, probe.port, now);
+            if is_entrance && (probe.leads_to.is_some() || host.node.as_ref().is_some_and(serves)) {
+                let has_open_neighbour = probes
+                    .iter()
+                    .any(|other| other.address == probe.address && other.fault.is_none());
+                all.push(FailedProbe {
+                    host,
+                    probe,
+                    fault,
+                    has_open_neighbour,
+                });
+            }
+        }
+    }
+    all
+}
+
+fn is_balanced(model: &Model, port: u16, now: Moment) -> bool {
+    let mut reports = model
+        .inventory
+        .balancers()
+        .filter_map(|(host, _)| model.probed_ports(&host.name, now));
+    reports.any(|report| {
+        report.binds.is_empty() || report.binds.iter().any(|bind| bind.server_port == port)
+    })
+}
+
+pub(crate) fn needs_connections(model: &Model, now: Moment) -> bool {
+    let has_stopped = || !episodes(model, now).is_empty();
+    model.ports.values().any(|reading| {
+        reading
+            .last()
+            .is_some_and(|report| !report.unresolved.is_empty())
+    }) || (model.vip_is_open(now) == Some(false) && has_stopped())
+        || failures(model, now)
+            .iter()
+            .any(|failed| failed.is_telling() || has_stopped())
+}
+
+/// How many seconds ago clients fell silent, if none gets through a load balancer now.
+pub(crate) fn cut_off_at_balancers(model: &Model, port: Option<u16>, now: Moment) -> Option<u64> {
+    let is_balanced = |row: &&ConnectionRow| {
+        row.route != Some(Route::Direct)
+            && (port.is_none() || row.ends.map(|ends| ends.broker.port()) == port)
+    };
+    let clients: Vec<&ConnectionRow> = listed(model, now)?.iter().filter(is_balanced).collect();
+    let episode = episodes(model, now).into_iter().find(|episode| {
+        clients
+            .iter()
+            .any(|row| episode.has_silenced(row.vhost.as_ref()))
+    })?;
+    (!clients.iter().any(|row| is_alive(row, now))).then_some(episode.seconds_ago)
+}
+
+fn listed(model: &Model, now: Moment) -> Option<&[ConnectionRow]> {
+    Some(
+        &model
+            .connections
+            .known(SourceKind::Connections, now)
+            .ok()?
+            .rows,
+    )
+}
+
+/// A session that is merely open proves nothing: both ends keep it until a timeout.
+fn is_alive(row: &ConnectionRow, now: Moment) -> bool {
+    row.received > Some(0.0)
+        || row
+            .connected_at
+            .is_some_and(|at| at.abs_diff(now.wall.as_millisecond().unsigned_abs()) < 20_000)
+}
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let failed = failures(model, now);
+    failed
+        .iter()
+        .filter_map(|failed| failed.finding(model, now))
+        .chain(unresolved(model, now))
+        .collect()
+}
+
+impl FailedProbe<'_> {
+    /// Whether it is worth a line even without a sign from the clients.
+    const fn is_telling(&self) -> bool {
+        !matches!(self.fault, PortFault::Closed(_)) || self.has_open_neighbour
+    }
+
+    fn carries(&self, row: &ConnectionRow) -> bool {
+        let port = row.ends.map(|ends| ends.broker.port());
+        match self.probe.leads_to {
+            Some(behind) => {
+                row.route != Some(Route::Direct)
+                    && (port == Some(behind) || port == Some(self.probe.port))
+            }
+            None => row.node == self.host.node && port == Some(self.probe.port),
+        }
+    }
+
+    /// The rule that says more about this fault.
+    fn known_as(&self, model: &Model) -> Option<Rule> {
+        let is_main =
+            self.probe.leads_to.is_some() && Some(self.probe.port) == model.inventory.amqp_port;
+        matches!(self.fault, PortFault::Lapsed(_))
+            .then_some(Rule::S7)
+            .or((is_main && matches!(self.fault, PortFault::Closed(_))).then_some(Rule::D19))
+    }
+
+    /// A port that nobody uses must not take the blame for a job that has ended, and no certificate cuts an open session.
+    fn may_cause(
+        &self,
+        episode: &Episode<'_>,
+        clients: &[&ConnectionRow],
+        model: &Model,
+        now: Moment,
+    ) -> bool {
+        match self.fault {
+            PortFault::Closed(_) => {
+                clients
+                    .iter()
+                    .any(|row| episode.has_silenced(row.vhost.as_ref()))
+                    || (clients.is_empty()
+                        && self.has_open_neighbour
+                        && self.probe.leads_to.is_some()
+                        && episode.has_closings(model, now))
+            }
+            PortFault::NoListener => episode.has_closings(model, now),
+            PortFault::NoHandshake(_) | PortFault::MissingIssuer(_) | PortFault::Lapsed(_) => false,
+        }
+    }
+
+    fn failed_handshakes(&self, model: &Model, now: Moment) -> Option<ClientError> {
+        let fits = |words: &str| match self.fault {
+            PortFault::Closed(_) | PortFault::NoListener => false,
+            PortFault::NoHandshake(_) => words.contains("SERVER ALERT"),
+            PortFault::MissingIssuer(_) | PortFault::Lapsed(_) => {
+                OBJECTIONS.iter().any(|alert| words.contains(alert))
+            }
+        };
+        model
+            .all_client_errors(now)
+            .ok()?
+            .into_iter()
+            .find(|error| error.reason == ErrorReason::TlsAlert && fits(error.latest.words.raw()))
+    }
+
+    fn finding(&self, model: &Model, now: Moment) -> Option<Finding> {
+        let alerts = self.failed_handshakes(model, now);
+        let clients: Vec<&ConnectionRow> = listed(model, now)
+            .into_iter()
+            .flatten()
+            .filter(|row| self.carries(row))
+            .collect();
+        let has_lapsed = matches!(self.fault, PortFault::Lapsed(_));
+        if alerts.is_none() && !has_lapsed && clients.iter().any(|row| is_alive(row, now)) {
+            return None;
+        }
+        let stop = episodes(model, now).into_iter().find(|episode| {
+            listed(model, now).is_some() && self.may_cause(episode, &clients, model, now)
+        });
+        let began = alerts
+            .as_ref()
+            .map(|error| {
+                now.wall
+                    .duration_since(error.first)
+                    .as_secs()
+                    .unsigned_abs()
+            })
+            .or(stop.map(|episode| episode.seconds_ago));
+        let severity = match began {
+            Some(_) => Severity::Critical,
+            None if has_lapsed => Severity::Warning,
+            None if self.is_telling() => Severity::Info,
+            None => return None,
+        };
+        let title = self.title();
+        let cause = self.cause(model);
+        let known = self.known_as(model);
+        let use_of_port = alerts
+            .map(|error| {
+                format!(
+                    "the brokers logged {}: {}",
+                    count(error.count, "failed handshake"),
+                    error.latest.words
+                )
+            })
+            .or_else(|| {
+                listed(model, now).map(|_| {
+                    if clients.is_empty() {
+                        return "no client is connected there".to_owned();
+                    }
+                    format!(
+                        "{} of its {} carry data",
+                        clients.iter().filter(|row| is_alive(row, now)).count(),
+                        count(clients.len(), "connection")
+                    )
+                })
+            });
+        let finding = Finding::new(Rule::F4, severity, Subject::Clients, title)
+            .evidence(use_of_port)
+            .causes([cause])
+            .follows(known.map(|rule| Root::new(rule, model.subject())));
+        Some(match began {
+            Some(seconds) => finding.began(now.earlier(std::time::Duration::from_secs(seconds))),
+            None => finding,
+        })
+    }
+
+    fn title(&self) -> String {
+        let PortProbe {
+            address,
+            port,
+            protocol,
+            leads_to,
+            ..
+        } = self.probe;
+        let place = format!("port {port} of {address} ({protocol})");
+        match self.fault {
+            PortFault::Closed(why) => {
+                format!("{place} accepts no connection from this machine: {why}")
+            }
+            PortFault::NoListener => format!(
+                "HAProxy forwards {place} to port {}, where no member listens",
+                leads_to.unwrap_or(*port)
+            ),
+            PortFault::NoHandshake(why) => format!("{place} fails its TLS handshake: {why}"),
+            PortFault::MissingIssuer(issuer) => {
+                format!("the certificate chain on {place} lacks its issuer, {issuer}")
+            }
+            PortFault::Lapsed(name) => format!(
+                "the certificate chain on {place} has a certificate that is not valid now: \
+                     {name}"
+            ),
+        }
+    }
+
+    fn cause(&self, model: &Model) -> Cause {
+        let PortProbe {
+            protocol, leads_to, ..
+        } = self.probe;
+        let host = &self.host.name;
+        let is_haproxy = leads_to.is_some() && !protocol.raw().ends_with("/ssl");
+        let file = if is_haproxy {
+            "HAProxy's `crt` file"
+        } else {
+            "`ssl_options.certfile`"
+        };
+        let reload = on_cluster(model, Runbook::CertificateReload);
+        match self.fault {
+            PortFault::Closed(_) => Cause::suspected(
+                "the host answers elsewhere",
+                format!(
+                    "a firewall on {host} or before it closes that port, or nothing listens \
+                         there"
+                ),
+                "only this machine is kept out",
+            )
+            .then(format!(
+                "look for the port in `nft list ruleset`, `iptables -S` and `ss -ltn` on \
+                     {host}, and open it"
+            )),
+            PortFault::NoListener => Cause::suspected(
+                "no member lists such a listener",
+                format!("the plugin or the listener for {protocol} is off"),
+                "that proxy is no longer needed",
+            )
+            .then(
+                "enable the plugin on every member with `rabbitmq-plugins enable`, and \
+                     compare `rabbitmq-diagnostics listeners` with haproxy.cfg",
+            ),
+            PortFault::NoHandshake(_) => Cause::suspected(
+                "the port accepts connections",
+                "its certificate or key cannot be read, or it allows no current cipher",
+                "`openssl s_client` connects to it",
+            )
+            .then(advice!(
+                "correct the TLS files and options on {host}; then {}",
+                reload
+            )),
+            PortFault::MissingIssuer(issuer) => Cause::suspected(
+                "its chain ends early",
+                "an intermediate certificate is missing",
+                format!("{issuer} is the root that all clients trust; then name it as `ca_file`"),
+            )
+            .then(advice!(
+                "append the certificate of {issuer} to {file} on each host; then {}",
+                reload
+            )),
+            PortFault::Lapsed(_) => {
+                Cause::proved(SourceKind::Listeners, "its certificate is not valid now").then(
+                    advice!("replace it in {file} on each host; then {}", reload),
+                )
+            }
+        }
+    }
+}
+
+fn unresolved(model: &Model, now: Moment) -> impl Iterator<Item = Finding> {
+    model.inventory.nodes().filter_map(move |(host, node)| {
+        let (key, name) = model.probed_ports(&host.name, now)?.unresolved.first()?;
+        // Behind a load balancer, clients may ignore the name. One that fails on it connects again and again, but moves nothing.
+        let works = |row: &ConnectionRow| {
+            row.protocol
+                .as_ref()
+                .is_some_and(|name| name.raw() == "stream")
+                && row
+                    .received
+                    .zip(row.sent)
+                    .is_some_and(|(received, sent)| received + sent > 200.0)
+        };
+        let severity = if listed(model, now).is_some_and(|rows| rows.iter().any(works)) {
+            Severity::Info
+        } else {
+            Severity::Warning
+        };
+        Some(
+            Finding::new(
+                Rule::F7,
+                severity,
+                Subject::Node(node.clone()),
+                format!("{node} sends stream clients to {name}, which does not resolve"),
+            )
+            .evidence([format!(
+                "neither {} nor this machine knows that name",
+                host.name
+            )])
+            .step(advice!(
+                "make it resolve for the clients, or correct `{key}` in rabbitmq.conf on {}; then \
+                 {}",
+                host.name,
+                on_member(model, Runbook::RestartNode, node)
+            )),
+        )
+    })
+}

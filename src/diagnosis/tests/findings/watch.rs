@@ -1,0 +1,53 @@
+//! What `watch` reports about findings that open, close and change.
+
+use crate::healthy;
+use rmqtop_cli::Watcher;
+use rmqtop_diagnosis::{Change, Severity};
+use rmqtop_model::{FailureKind, Observation, Payload, SourceId, SourceKind, UnitState};
+use rmqtop_testkit::cluster::host;
+use rmqtop_testkit::scene::{Vip, addresses, services};
+use std::time::Duration;
+
+/// A finding that becomes more severe does not end, and the output shows that it continues.
+#[test]
+fn a_finding_that_becomes_more_severe_does_not_end() {
+    let mut cluster = healthy();
+    cluster.fails(1, SourceKind::Haproxy, FailureKind::Refused);
+    let mut down = services(1);
+    down.haproxy = Some(UnitState::Failed);
+    cluster.sees(1, Payload::Services(down));
+    let mut watcher = Watcher::new(cluster.model.clone());
+    watcher.changes(cluster.now);
+    let addresses = |member, vip| Observation {
+        source: SourceId::new(SourceKind::Vip, host(member)),
+        at: cluster.now,
+        took: Duration::ZERO,
+        outcome: Ok(Payload::Vip(addresses(member, vip))),
+    };
+    watcher.fold(addresses(0, Vip::Absent), cluster.now);
+    let changes = watcher.fold(addresses(1, Vip::Held), cluster.now);
+    let mut goes_on = None;
+    for change in &changes {
+        if let Change::FindingClosed { finding, now, .. } = &change.what
+            && finding.id == "H1"
+        {
+            goes_on = Some(now);
+        }
+    }
+    assert_eq!(goes_on, Some(&Some(Severity::Critical)), "{changes:#?}");
+}
+
+#[test]
+fn unconfigured_sources_are_not_reported_as_changes() {
+    let mut cluster = healthy();
+    let mut news = |kind| {
+        cluster.fails(2, SourceKind::Machine, kind);
+        let mut watcher = Watcher::new(cluster.model.clone());
+        let changes = watcher.changes(cluster.now);
+        changes
+            .iter()
+            .any(|change| matches!(change.what, Change::Source { .. }))
+    };
+    assert!(!news(FailureKind::NotConfigured));
+    assert!(news(FailureKind::Login));
+}

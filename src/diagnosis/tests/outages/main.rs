@@ -1,0 +1,115 @@
+//! Replays real outages, and judges what the console and `history` say at every moment against what was done. The
+//! judge reads types, never sentences; those are in the transcripts. `tests/run record` records them again.
+
+#![cfg(test)]
+
+mod changes;
+mod faults;
+mod judge;
+mod replay;
+mod truth;
+
+use changes::Changes;
+use judge::Judge;
+use replay::{Frame, replay};
+use rmqtop_diagnosis::findings::{self, follow_up};
+use rmqtop_testkit::recording::Access;
+use rmqtop_testkit::transcript;
+use rstest::rstest;
+use std::time::Duration;
+use truth::Truth;
+
+fn verdict(name: &str, access: Access, step: Duration) -> Vec<String> {
+    let mut judge = Judge::new(Truth::of(name), access);
+    let mut changes = Changes::default();
+    replay(name, access, step, |frame| {
+        judge.look(&frame);
+        changes.note(&frame);
+    });
+    let title = format!("findings-{name}-{access:?}").to_lowercase();
+    transcript::compare(&title, &changes.text);
+    judge.verdict()
+}
+
+#[rstest]
+fn nothing_false_is_said_of_an_outage(
+    #[values(
+        "alarms",
+        "application_mistakes",
+        "brief_faults",
+        "closed_path",
+        "drained_members",
+        "failing_workers",
+        "flapping_vip",
+        "front_settings",
+        "frozen_broker",
+        "pause_and_vip_rounds",
+        "power_cut",
+        "queue_changes",
+        "refused_clients",
+        "reloads",
+        "restarts",
+        "route_changes"
+    )]
+    name: &str,
+    #[values(Access::Ssh, Access::Url)] access: Access,
+) {
+    let faults = verdict(name, access, Duration::from_secs(1));
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+#[rstest]
+fn a_healthy_site_raises_no_warning_for_half_an_hour(
+    #[values("healthy_3_10", "healthy_4_3")] name: &str,
+    #[values(Access::Ssh, Access::Url)] access: Access,
+) {
+    let faults = verdict(name, access, Duration::from_secs(5));
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+#[test]
+fn the_detectors_alone_notice_eighteen_of_twenty_outages() {
+    let (mut outages, mut missed) = (0, Vec::new());
+    for name in [
+        "failing_workers",
+        "refused_clients",
+        "alarms",
+        "closed_path",
+    ] {
+        let truth = Truth::of(name);
+        let mut seen = std::collections::BTreeSet::new();
+        replay(name, Access::Ssh, Duration::from_secs(5), |frame| {
+            if let Frame::Console(app, now) = frame {
+                let symptoms = findings::symptoms_alone(&app.model, now);
+                for (place, outage) in truth.outages.iter().enumerate() {
+                    seen.extend(
+                        symptoms
+                            .iter()
+                            .any(|symptom| outage.shows_in(symptom, now.wall.as_second()))
+                            .then_some(place),
+                    );
+                }
+            }
+        });
+        outages += truth.outages.len();
+        let all = truth.outages.iter().enumerate();
+        let unseen = all.filter(|(place, _)| !seen.contains(place));
+        missed.extend(unseen.map(|(_, outage)| (outage.fault.name, outage.target.clone())));
+    }
+    assert_eq!(outages, 20);
+    assert!(missed.len() <= 2, "{missed:?}");
+}
+
+#[rstest]
+#[case::healthy("healthy_4_3", false)]
+#[case::broken("alarms", true)]
+fn only_a_warning_makes_the_console_poll_more(#[case] name: &str, #[case] polls_more: bool) {
+    let mut has_asked = false;
+    replay(name, Access::Url, Duration::from_secs(10), |frame| {
+        if let Frame::Console(app, now) = frame {
+            let sources = follow_up::sources(&app.model, &app.typed_findings, now);
+            has_asked |= !sources.is_empty();
+        }
+    });
+    assert_eq!(has_asked, polls_more);
+}

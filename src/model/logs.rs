@@ -1,0 +1,8 @@
+//! What the programs have logged, and what their entries mean.
+
+pub(crate) mod boot_faults;
+pub mod client_errors;
+pub mod known_errors;
+pub mod lines;
+pub mod reader;
+pub mod start_failures;

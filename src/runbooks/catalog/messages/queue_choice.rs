@@ -1,0 +1,189 @@
+//! The queues and messages that a purge or a delete is about: queues by name or by `--pattern`, and the steps
+//! that take only some messages, or save them first.
+
+use super::export_file::{SAVE, export_file};
+use super::message_choice::{MATCH, selection};
+use super::move_steps::{Batch, MoveRequest};
+use super::queue_names::{MOST, named};
+use crate::action::{Options, Selection};
+use crate::arguments::Answers;
+use crate::arguments::consent::Consent;
+use crate::prelude::*;
+use rmqtop_commands::{ExportFile, Outlet};
+use rmqtop_forecast::Topology;
+use rmqtop_model::PolicyPattern;
+use rmqtop_model::queues::migration::is_auxiliary;
+
+pub(super) const PATTERN: Arg = Arg {
+    key: "pattern",
+    takes: Takes::Pattern,
+    value: "RE",
+    help: "instead of names, the queues of the vhost that match this regular expression",
+    // The console filters and marks.
+    ask: Some(|_| Prompt::Settled),
+    ..OPTION
+};
+
+/// The most queues that a pattern may choose.
+const MOST_MATCHED: usize = 1000;
+
+/// The options that were given, of those that the runbook has.
+pub(super) fn options(given: &Answers) -> Options {
+    let optional = |key: &str| given.has(key).then(|| given.text(key).to_owned());
+    Options {
+        filter: optional(MATCH.key),
+        pattern: optional(PATTERN.key),
+        save: optional(SAVE.key),
+        create: given.has("create"),
+        rekey: optional("rekey"),
+        ..Options::default()
+    }
+}
+
+/// The vhost, the queues that were named, and the options.
+pub(super) fn named_or_matched(
+    given: &Answers,
+) -> Result<(VhostName, Vec<QueueName>, Options), Fault> {
+    let ((vhost, queues), mut options) = (named(given)?, options(given));
+    if queues.is_empty() == options.pattern.is_none() {
+        return Err(Fault::new(
+            "queues",
+            "name the queues, or give --pattern instead",
+        ));
+    }
+    if given.has("limit") || given.has("only") {
+        let Selection { limit, only } = selection(given)?;
+        if !only.is_empty() && options.pattern.is_some() {
+            return Err(Fault::new("only", "--only takes messages of one queue"));
+        }
+        (options.limit, options.only) = ((limit > 0).then_some(limit), only);
+    }
+    Ok((vhost, queues, options))
+}
+
+impl Options {
+    /// Whether messages are taken one by one.
+    pub(super) fn needs_amqp(&self) -> bool {
+        self.filter.is_some()
+            || self.save.is_some()
+            || self.limit.is_some()
+            || !self.only.is_empty()
+    }
+}
+
+/// The queues that match, and those of them that nobody else may change or that a migration needs.
+fn matched(
+    model: &Model,
+    (vhost, pattern): (&VhostName, &str),
+    now: Moment,
+) -> Result<[Vec<QueueName>; 2], String> {
+    let (page, gap) = model.listed_queues(now)?;
+    // The broker shows a user all queues of a virtual host, or none.
+    let is_whole = page.total == Some(page.rows.len() as u64);
+    let is_visible = page.rows.iter().any(|row| row.vhost == *vhost);
+    if let Some(gap) = gap.filter(|_| !is_whole || (!is_visible && model.sees_members())) {
+        return Err(gap);
+    }
+    let (pattern, mut chosen, mut spared) = (PolicyPattern::new(pattern), Vec::new(), Vec::new());
+    for row in page.rows.iter().filter(|it| it.vhost == *vhost) {
+        let name = row.name.clone();
+        match pattern.matches(name.0.raw()) {
+            None => {
+                return Err(format!(
+                    "whether the pattern matches {name} cannot be worked out"
+                ));
+            }
+            Some(true) if row.exclusive == Some(true) || is_auxiliary(&name) => spared.push(name),
+            Some(true) => chosen.push(name),
+            Some(false) => {}
+        }
+    }
+    chosen.order();
+    Ok([chosen, spared])
+}
+
+pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
+    let options = action.options();
+    let mut facts = Vec::from_iter(options.save.clone().map(Fact::NewFile));
+    if options.needs_amqp() {
+        facts.extend([SourceKind::OperatorPolicies, SourceKind::Settings].map(Fact::Source));
+    }
+    if let Some((vhost, pattern)) = action.vhost().zip(options.pattern.as_deref()) {
+        facts.push(Fact::Source(SourceKind::Queues));
+        let [chosen, _] = matched(model, (vhost, pattern), now).unwrap_or_default();
+        let few = chosen.iter().filter(|_| chosen.len() <= MOST);
+        facts.extend(few.map(|it| Fact::Details(Subject::queue(vhost, it))));
+    }
+    facts
+}
+
+/// The queues of the action, and a line about those that its pattern spares.
+pub(super) fn queues(
+    target: Target<'_>,
+    vhost: &VhostName,
+) -> Result<(Vec<QueueName>, Option<Effect>), Refusal> {
+    let (options, mut checks) = (target.action.options(), Checks::new(target.action));
+    let Some(pattern) = &options.pattern else {
+        return Ok((target.action.source_queues().to_vec(), None));
+    };
+    let found = matched(target.model, (vhost, pattern), target.now);
+    let [chosen, spared] =
+        found.map_err(|why| checks.refused(format!("the queues are not known: {why}")))?;
+    let most = if options.needs_amqp() {
+        MOST
+    } else {
+        MOST_MATCHED
+    };
+    if chosen.is_empty() {
+        let reason = format!(
+            "no queue of vhost {vhost} that can be changed matches {}",
+            Shown::new(pattern)
+        );
+        return checks.refuse(
+            reason,
+            format!(
+                "{} shows their names",
+                target.model.aim.quoted(Rmqtop::Queues)
+            ),
+        );
+    } else if chosen.len() > most {
+        let reason = format!(
+            "{} queues match, which are too many for one run: at most {most}",
+            chosen.len()
+        );
+        return checks.refuse(reason, "narrow the pattern");
+    }
+    let spared = (!spared.is_empty()).then(|| {
+        Effect::change("left out, because they are exclusive or belong to a migration")
+            .naming(spared)
+    });
+    Ok((chosen, spared))
+}
+
+/// The messages that the options choose, and the file that gets them.
+pub(super) fn batch<'a>(
+    target: Target<'a>,
+    topology: &'a Topology,
+    (vhost, queues): (&VhostName, &[QueueName]),
+    consent: Consent,
+) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refusal> {
+    let options = target.action.options();
+    let file = options
+        .save
+        .as_ref()
+        .map(|_| export_file(target, &mut Checks::new(target.action)));
+    let file = file.transpose()?;
+    let which = Selection {
+        limit: options.limit.unwrap_or(0),
+        only: options.only.clone(),
+    };
+    let request = MoveRequest {
+        vhost,
+        queues,
+        which: &which,
+        filter: options.filter.as_deref(),
+        outlet: file.clone().map_or(Outlet::Nowhere, Outlet::File),
+    };
+    let (checks, batch) = Batch::of(target, topology, request, consent)?;
+    Ok((checks, batch, file))
+}

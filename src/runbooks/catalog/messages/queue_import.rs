@@ -1,0 +1,265 @@
+//! `queue-import`: publishes the messages of an export to one queue, if every line is valid and they fit.
+
+use super::export_file::FILE;
+use super::target_queue::{CREATE, REKEY, TO, TargetQueue, key_effect};
+use super::{amqp_access, queue_names};
+use crate::arguments::consent::{self, ACCEPT_LOSS, Consent};
+use crate::catalog::policy::{self, VHOST};
+use crate::conditions::judge::queue::unblocked;
+use crate::prelude::*;
+use rmqtop_commands::messages::window;
+use rmqtop_commands::{Destination, MessageCall, MessageImport, MessageMove, Taking};
+use rmqtop_forecast::loss::transfer::{FOREIGN_USER_ID, REPUBLISHING};
+use rmqtop_forecast::routing::topology;
+use rmqtop_forecast::{Load, Outcome, Topology};
+use rmqtop_model::definitions::policy::given_name;
+use rmqtop_model::{ExportSummary, Exported};
+
+pub(crate) static IMPORT: CatalogEntry = RunbookSpec {
+    name: "queue-import",
+    group: Group::Queues,
+    words: "publish the messages of an export to a queue",
+    details: "The whole file is checked first. The messages are appended to that queue only, and keep their routing keys.",
+    args: &[
+        Arg {
+            key: "file",
+            place: Place::Word,
+            help: "a file of queue-export or --save",
+            ..FILE
+        },
+        Arg {
+            ask: Some(|asking| {
+                let selected = asking.queues.first().map(|it| it.name.0.raw());
+                Prompt::Text(selected.unwrap_or_default().to_owned())
+            }),
+            help: "the queue that gets them",
+            ..TO
+        },
+        Arg {
+            ask: Some(|asking| {
+                let selected = asking.queues.first().map(|it| it.vhost.0.raw());
+                Prompt::Text(selected.unwrap_or("/").to_owned())
+            }),
+            ..VHOST
+        },
+        Arg {
+            key: "from",
+            takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
+            value: "QUEUE",
+            label: "saved from",
+            help: "of a file with several queues, only the messages of this one",
+            ..OPTION
+        },
+        CREATE,
+        REKEY,
+        ACCEPT_LOSS,
+    ],
+    harm: |_| Harm::Disruption,
+    forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
+    asks: amqp_access::ASKS,
+    looks_into: queue_names::looked_up,
+    follow_ups: |asked| {
+        let Action::QueueImport { file, .. } = asked.action.base() else {
+            return Vec::new();
+        };
+        let mut facts = whole_vhosts(asked);
+        facts.push(Fact::MessageFile(file.raw().to_owned()));
+        let file = asked.model.message_file.iter().flatten();
+        let mut largest = file.flat_map(|it| it.queues.values()).filter_map(|it| it.largest);
+        if largest.any(|it| it.bytes > SMALL) {
+            facts.push(Fact::Source(SourceKind::NodeRelease));
+        }
+        facts
+    },
+    uses_amqp: true,
+    permissions: &[Permission::Write],
+    ..API_ONLY
+});
+
+const DEADLINE: Duration = Duration::from_hours(24);
+/// For smaller bodies, asking the members for their size limit is not worth its second. The run tries it anyway.
+const SMALL: u64 = 16 << 10;
+
+/// How the messages differ from their lines.
+fn changes(action: &Action) -> Vec<Effect> {
+    vec![
+        Effect::change(FOREIGN_USER_ID),
+        Effect::background(REPUBLISHING),
+        key_effect(action),
+        Effect::background(
+            "each keeps its exchange if that leads to this queue alone; otherwise it shows the exchange \
+             rmqtop.via.….EXCHANGE, also in its STOMP destination",
+        ),
+        Effect::background(
+            "a line without a delivery_mode is persistent, unless it is the export of a transient message",
+        ),
+    ]
+}
+
+/// The messages that are meant.
+fn chosen(
+    summary: &ExportSummary,
+    from: Option<&QueueName>,
+    checks: &mut Checks<'_>,
+) -> Result<Exported, Refusal> {
+    let names: Vec<&QueueName> = summary.queues.keys().flatten().collect();
+    let instead = || format!("choose with --from: it has those of {}", some(&names));
+    if let Some(from) = from {
+        let own = summary.queues.get(&Some(from.clone())).cloned();
+        return own.map_or_else(
+            || checks.refuse(format!("the file has no message of {from}"), instead()),
+            Ok,
+        );
+    } else if names.len() > 1 {
+        return checks.refuse("the file has the messages of several queues", instead());
+    }
+    let mut all = Exported::default();
+    for part in summary.queues.values() {
+        all.add(part);
+    }
+    Ok(all)
+}
+
+fn type_of(exported: &Exported) -> QueueType {
+    match exported.queue_type.as_ref().map(Shown::raw) {
+        Some("quorum") => QueueType::Quorum,
+        _ => QueueType::Classic,
+    }
+}
+
+fn require_size(
+    model: &Model,
+    exported: &Exported,
+    checks: &mut Checks<'_>,
+) -> Result<(), Refusal> {
+    match exported.largest.zip(model.max_message_size()) {
+        Some((largest, most)) if largest.bytes > most => checks.refuse(
+            format!(
+                "{} of the file has a body of {} bytes, and the broker's max_message_size is {most}",
+                largest.position, largest.bytes
+            ),
+            "shorten or remove that message, or raise the setting; nothing was published",
+        ),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// What becomes of the messages in `to`, by its limits and by their own TTLs.
+fn weigh(
+    checks: &mut Checks<'_>,
+    (receiver, topology, to): (&TargetQueue<'_>, &Topology, &QueueName),
+    exported: &Exported,
+    consent: Consent,
+) -> Result<Outcome, Refusal> {
+    let load = |messages, bytes| Load {
+        messages: Some(messages),
+        bytes: Some(bytes),
+    };
+    let queue = receiver.queue(checks, topology)?;
+    let mut outcome = topology.publish_into(queue, load(exported.messages, exported.bytes));
+    let short_lived = load(exported.short_lived, exported.short_lived_bytes);
+    let expiry = exported
+        .shortest_ttl
+        .map(|ttl| topology.expiry_in(queue, short_lived, ttl));
+    let expiry = expiry.unwrap_or_default();
+    let mut instead = Vec::new();
+    if outcome.misfits().next().is_some() {
+        instead.push(format!("raise the limits of {to}, or name another target"));
+    }
+    if expiry.misfits().next().is_some() {
+        instead.push("remove their TTLs with jq -c 'del(.properties.expiration)'".to_owned());
+    }
+    outcome.0.extend(expiry.0);
+    receiver.judge(checks, &outcome, instead.join("; "), consent);
+    Ok(outcome)
+}
+
+fn call(
+    action: &Action,
+    summary: &ExportSummary,
+    (vhost, to): (&VhostName, &QueueName),
+    from: Option<&QueueName>,
+    exported: &Exported,
+) -> MessageCall {
+    MessageCall::Import(MessageImport {
+        taken: MessageMove {
+            vhost: vhost.clone(),
+            from: to.clone(),
+            to: Destination::Queue(to.clone()),
+            count: exported.messages,
+            only: Vec::new(),
+            taking: Taking {
+                delivery_limit: None,
+                failure_limit: None,
+                is_quorum: false,
+            },
+            had: 0,
+            keeps_keys: action.options().rekey.is_none(),
+        },
+        path: summary.path.clone(),
+        digest: summary.digest.clone(),
+        from: from.cloned(),
+        messages: exported.messages,
+        largest: exported.largest,
+        is_persistent_by_default: true,
+    })
+}
+
+pub(crate) fn plan(
+    target: Target<'_>,
+    (vhost, to): (&VhostName, &QueueName),
+    (from, create): (Option<&QueueName>, Option<&Shown>),
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let Target { model, now, .. } = target;
+    let mut checks = policy::changing(target, [vhost.0.raw(), to.0.raw()])?;
+    let summary = match &model.message_file {
+        Some(Ok(summary)) => summary,
+        Some(Err(why)) => return checks.refuse(why.clone(), "correct that; nothing was published"),
+        None => return Err(checks.refused("the file was not read")),
+    };
+    let exported = chosen(summary, from, &mut checks)?;
+    if exported.messages == 0 {
+        let nothing = Effect::change("nothing: the file has no message").leading();
+        return checks.plan(target, vec![nothing], Vec::new());
+    }
+    require_size(model, &exported, &mut checks)?;
+    checks.found(&PUBLISHING, unblocked(model, now));
+    let mut topology = topology::of_vhost(model, vhost, [to], now);
+    let kind = create.map(|_| type_of(&exported));
+    let receiver = TargetQueue::of(target, &mut checks, &mut topology, (vhost, to), kind)?;
+    let outcome = weigh(&mut checks, (&receiver, &topology, to), &exported, consent)?;
+    let accepted = consent::queues(outcome.misfits());
+    let messages = count(exported.messages, "message");
+    let call = call(target.action, summary, (vhost, to), from, &exported);
+    let title = format!("publish {messages} to {to}");
+    let served = Question::queue_served(vhost, to);
+    let mut step = amqp_access::step(target, &mut checks, "import", title, DEADLINE, call, served)?;
+    let scope = receiver.scope(&topology);
+    step.before
+        .push(Question::room_known(vhost, to, scope, accepted));
+    let (path, twice) = (
+        Shown::new(&summary.path),
+        exported.messages.min(2 * window(exported.messages) as u64),
+    );
+    let effects = [
+        vec![
+            Effect::change(format!(
+                "{messages} of {path} will go to the end of {to} (vhost {vhost})"
+            ))
+            .leading(),
+        ],
+        receiver.effects(&topology),
+        consent::effects(&outcome),
+        changes(target.action),
+        vec![Effect::background(format!(
+            "the file stays. After a kill, `resume` publishes the rest, and may duplicate up to {twice}"
+        ))],
+    ];
+    let mut steps = Vec::from_iter(receiver.step(target, &mut checks)?);
+    steps.push(step);
+    checks.plan(target, effects.concat(), steps)
+}

@@ -1,0 +1,241 @@
+//! The exchanges, bindings, users, permissions and virtual hosts of the simulated cluster: those that it starts with, and
+//! what requests have added and removed.
+
+use super::{Answer, USER, listed};
+use crate::world::World;
+use rmqtop_commands::broker::api::encoded;
+use rmqtop_model::IntoTree;
+use rmqtop_model::definitions::digest;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+fn text<'r>(row: &'r Value, field: &str) -> &'r str {
+    row.get(field).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// The path of a row, without encoding.
+fn key(list: &str, row: &Value) -> Vec<String> {
+    let own = |field| text(row, field);
+    let parts = match list {
+        "exchanges" => vec![
+            own("vhost"),
+            Some(own("name"))
+                .filter(|it| !it.is_empty())
+                .unwrap_or("amq.default"),
+        ],
+        "bindings" => vec![
+            own("vhost"),
+            "e",
+            own("source"),
+            own("destination_type").get(..1).unwrap_or_default(),
+            own("destination"),
+            own("properties_key"),
+        ],
+        "permissions" => vec![own("vhost"), own("user")],
+        _ => vec![own("name")],
+    };
+    std::iter::once(list)
+        .chain(parts)
+        .map(str::to_owned)
+        .collect()
+}
+
+/// `None` for another list, and for the bindings, which may be very many, while no request has changed anything.
+pub(super) fn rows(world: &World, at: usize, list: &str) -> Option<Vec<Value>> {
+    let mut all = match list {
+        _ if world.declared.is_empty() && list == "bindings" => return None,
+        "exchanges" => listed::exchanges(world),
+        "bindings" => listed::bindings(world),
+        "users" => listed::users(),
+        "permissions" => listed::permissions(),
+        "vhosts" => listed::vhosts(world, at),
+        _ => return None,
+    };
+    all.retain(|row| !world.declared.contains_key(&key(list, row)));
+    let added = world
+        .declared
+        .iter()
+        .filter(|(key, _)| key.first().is_some_and(|it| it == list));
+    all.extend(added.filter_map(|(_, row)| row.clone()));
+    let queues: BTreeSet<&str> = world
+        .queues()
+        .iter()
+        .filter(|_| list == "bindings")
+        .map(|it| it.name.0.raw())
+        .into_set();
+    all.retain(|row| {
+        text(row, "destination_type") != "queue" || queues.contains(text(row, "destination"))
+    });
+    Some(all)
+}
+
+fn add(world: &mut World, list: &str, row: Value) {
+    world.declared.insert(key(list, &row), Some(row));
+}
+
+/// Removes an object with those that depend on it.
+fn remove(world: &mut World, at: usize, path: &[&str]) {
+    let depends = |row: &Value| match path {
+        ["vhosts", vhost] => text(row, "vhost") == *vhost,
+        ["users", user] => text(row, "user") == *user,
+        ["exchanges", vhost, name] => {
+            text(row, "vhost") == *vhost
+                && (text(row, "source") == *name
+                    || (text(row, "destination_type"), text(row, "destination"))
+                        == ("exchange", name))
+        }
+        _ => false,
+    };
+    world
+        .declared
+        .insert(path.iter().map(|it| (*it).to_owned()).collect(), None);
+    for list in ["exchanges", "bindings", "permissions"] {
+        let gone = rows(world, at, list).into_iter().flatten().filter(depends);
+        world
+            .declared
+            .extend(gone.map(|row| (key(list, &row), None)));
+    }
+}
+
+fn with(mut row: Value, more: &Value) -> Value {
+    if let Some((row, more)) = row.as_object_mut().zip(more.as_object()) {
+        row.extend(more.clone());
+    }
+    row
+}
+
+fn put(world: &mut World, path: &[&str], body: Value) -> Option<()> {
+    match path {
+        ["exchanges", vhost, name] => add(
+            world,
+            "exchanges",
+            with(body, &json!({ "vhost": vhost, "name": name })),
+        ),
+        ["permissions", vhost, user] => add(
+            world,
+            "permissions",
+            with(body, &json!({ "vhost": vhost, "user": user })),
+        ),
+        ["users", name] => {
+            let tags: Vec<&str> = text(&body, "tags")
+                .split(',')
+                .filter(|it| !it.is_empty())
+                .collect();
+            add(
+                world,
+                "users",
+                json!({ "name": name, "tags": tags, "limits": {} }),
+            );
+        }
+        ["vhosts", name] => {
+            add_vhost(world, name);
+        }
+        ["bindings", vhost, "e", source, kind, destination] => {
+            let name = format!(
+                "{}~{:.6}",
+                encoded(text(&body, "routing_key")),
+                digest(&body.to_string())
+            );
+            let kind = if *kind == "q" { "queue" } else { "exchange" };
+            add(
+                world,
+                "bindings",
+                with(
+                    body,
+                    &json!({ "vhost": vhost, "source": source, "destination_type": kind, "destination": destination, "properties_key": name }),
+                ),
+            );
+        }
+        ["queues", "/", name] => world.declare_queue(name, body.get("arguments")?),
+        _ => return None,
+    }
+    Some(())
+}
+
+fn get(world: &World, at: usize, path: &[&str]) -> Option<Answer> {
+    let (list, rest) = path.split_first()?;
+    match path {
+        ["queues" | "consumers", vhost] if *vhost != "/" => return Some(Answer::of(&json!([]))),
+        ["queues", "/", name, "bindings"] => {
+            let all = rows(world, at, "bindings")?.into_iter();
+            return Some(
+                all.filter(|it| {
+                    (text(it, "destination_type"), text(it, "destination")) == ("queue", name)
+                })
+                .collect(),
+            );
+        }
+        _ => {}
+    }
+    let all = rows(world, at, list)
+        .or_else(|| (*list == "bindings" && rest.len() > 1).then(|| listed::bindings(world)))?;
+    let mut found = all.into_iter().filter(|row| {
+        key(list, row)
+            .iter()
+            .zip(path)
+            .all(|(own, asked)| own == asked)
+    });
+    let absent = || Answer::fault(404, "Object Not Found", "Not Found");
+    Some(match path {
+        ["users", _] => found.next().map_or_else(absent, |it| {
+            Answer::of(&with(
+                it,
+                &json!({ "password_hash": "", "hashing_algorithm": "" }),
+            ))
+        }),
+        ["vhosts", _] | ["exchanges" | "permissions", _, _] => {
+            found.next().map_or_else(absent, |it| Answer::of(&it))
+        }
+        _ => found.collect(),
+    })
+}
+
+pub(super) fn answer(
+    world: &mut World,
+    at: usize,
+    (method, path): (&str, &[&str]),
+    body: &str,
+) -> Option<Answer> {
+    match (method, path) {
+        ("GET", _) => return get(world, at, path),
+        ("PUT", ["queues", vhost, _]) | ("DELETE", ["vhosts", vhost])
+            if (*vhost == "/") == (method == "DELETE") =>
+        {
+            return Some(Answer::fault(
+                400,
+                "bad_request",
+                "the demo keeps all its queues in the virtual host /",
+            ));
+        }
+        (
+            "DELETE",
+            ["users" | "vhosts", _] | ["exchanges" | "permissions", _, _] | ["bindings", ..],
+        ) => remove(world, at, path),
+        ("PUT" | "POST", _) => put(world, path, serde_json::from_str(body).ok()?)?,
+        _ => return None,
+    }
+    Some(Answer::empty(204))
+}
+
+fn add_vhost(world: &mut World, name: &str) {
+    add(
+        world,
+        "vhosts",
+        json!({ "name": name, "tags": [], "messages": 0 }),
+    );
+    add(
+        world,
+        "permissions",
+        json!({ "vhost": name, "user": USER, "configure": ".*", "write": ".*", "read": ".*" }),
+    );
+    for row in listed::exchanges(world)
+        .into_iter()
+        .filter(|it| text(it, "name") != "events")
+    {
+        add(
+            world,
+            "exchanges",
+            with(row, &json!({ "vhost": name, "message_stats": {} })),
+        );
+    }
+}
