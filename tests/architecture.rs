@@ -163,7 +163,12 @@ fn no_crate_has_two_types_of_one_name() {
 #[test]
 fn the_machinery_imports_no_runbook() {
     for (path, text) in sources() {
-        let may_use = ["runbooks/catalog", "runbooks/planner", "runbooks/lib"];
+        let may_use = [
+            "runbooks/action",
+            "runbooks/catalog",
+            "runbooks/planner",
+            "runbooks/lib",
+        ];
         if is_in(&path, "runbooks") && !may_use.iter().any(|place| is_in(&path, place)) {
             assert!(
                 !code(&text).contains("crate::catalog"),

@@ -12,9 +12,7 @@ pub mod read;
 mod remains;
 pub mod shell;
 
-pub use broker::api::{
-    ApiAddress, ApiCall, Disrupts, Method, Password, PlannedRequest, Request, Right,
-};
+pub use broker::api::{ApiAddress, ApiCall, Disrupts, Method, Password, Request, Right};
 pub use broker::clients::{CountPublishers, ListSessions, SampleProcesses};
 pub use broker::cookie::{CookieVerb, PublicKey, Salt, Sealed};
 pub use broker::ctl::{CtlVerb, Forgotten, Growth, QueuesVerb, UpgradeVerb};

@@ -4,7 +4,7 @@
 pub mod view;
 
 use crossterm::event::KeyCode;
-use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_diagnosis::{Finding, Severity, findings};
 use rmqtop_model::{Model, Moment, Shown};
 use serde::Serialize;
 
@@ -42,11 +42,11 @@ pub struct ClusterLine {
 
 impl ClusterLine {
     /// Summarises a cluster.
-    pub fn of(model: &Model, findings: &[FindingJson], now: Moment) -> Self {
+    pub fn of(model: &Model, findings: &[Finding], now: Moment) -> Self {
         let (running, members) = model.strength(now);
-        let found: Vec<&FindingJson> = findings
+        let found: Vec<&Finding> = findings
             .iter()
-            .filter(|finding| finding.counts() && !finding.is_note())
+            .filter(|finding| finding.counts() && !finding.rule.is_note(finding.severity))
             .collect();
         let vips = model.vips(now);
         let version = model.capability(now).version;

@@ -33,8 +33,10 @@ pub use state::views::Views;
 pub use state::{App, Setup};
 pub use terminal::modes::Guard;
 pub use terminal::runtime::{Runtime, Signals};
-pub use terminal::{Backend, Begun, Offered, Opening, Session};
+pub use terminal::{Backend, Opening, Reply, Session};
 pub use theme::color::{ColorDepth, Rgb};
 pub use theme::{Role, Theme};
 pub use widgets::glyphs::Charset;
 pub use widgets::summary::SummaryRow;
+
+pub use state::history::Sampled;

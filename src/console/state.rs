@@ -47,7 +47,7 @@ use notice::{Notice, Tone};
 use past::Past;
 use policies::Basis;
 use preview::Counts;
-use rmqtop_diagnosis::{Criticals, Edge, Finding, FindingJson, Seen, findings};
+use rmqtop_diagnosis::{Criticals, Edge, Finding, Seen, findings};
 use rmqtop_forecast::{KeptKeys, PolicyUse};
 use rmqtop_model::{Inventory, Looked, Mode, Model, Moment, Observation, SourceKind};
 use rmqtop_runbooks::Action;
@@ -72,9 +72,7 @@ pub struct App {
     /// The cluster model: everything the console knows.
     pub model: Model,
     /// The findings, worst first; computed once per batch.
-    pub findings: Vec<FindingJson>,
-    /// The same findings in their typed form.
-    pub typed_findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
     pub(crate) flags: Flags,
     pub(crate) ranking: Ranking,
     /// The findings that are muted, on any cluster.
@@ -173,7 +171,6 @@ impl App {
             setup,
             model: Model::new(inventory),
             findings: Vec::new(),
-            typed_findings: Vec::new(),
             flags: Flags::default(),
             ranking: Ranking::default(),
             mutes: Vec::new(),
@@ -369,10 +366,7 @@ impl App {
             .under_way()
             .map(|run| RunNote::from_action(&run.record.plan.action));
         let (model, findings) = (&self.model, &self.findings);
-        let news = model.remembering(|| {
-            self.changes
-                .observe(model, findings, &self.typed_findings, run.as_ref(), now)
-        });
+        let news = model.remembering(|| self.changes.look(model, findings, run.as_ref(), now));
         if let Some(resumed) = resumed {
             self.changes.follow_pause(&self.model, resumed, now);
         }
@@ -408,9 +402,8 @@ impl App {
 
     /// Returns those that were shown before.
     fn replace_findings(&mut self, found: Vec<Finding>) -> Vec<Finding> {
-        self.findings = findings::release(&found);
         self.flags.set(&found);
-        std::mem::replace(&mut self.typed_findings, found)
+        std::mem::replace(&mut self.findings, found)
     }
 
     /// The pane on screen.

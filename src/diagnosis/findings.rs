@@ -1,23 +1,21 @@
-//! Owns the findings: descriptions of what is wrong. There is one check per file; each finding has
-//! an id, a severity, a subject, a title, evidence, ranked causes and the runbook that fixes it.
-//! Pure functions over the model. They work on typed drafts; the released `FindingJson` is made last.
+//! Runs every check on the model, and completes what they find: links, impact, remedies and recent changes.
 
 pub(crate) mod accepted;
 mod age;
 pub(crate) mod claims;
 pub(crate) mod criticals;
-pub(crate) mod draft;
 mod expected;
+pub(crate) mod finding;
 mod fold;
 pub mod follow_up;
 mod impact;
 pub mod needs;
-mod released;
+mod report;
 pub(crate) mod seen;
 
 pub use age::Age;
 pub(crate) use age::is_out_of_sight;
-pub use released::{CauseJson, FindingJson, RootJson};
+pub use report::{FindingReport, RootReport, SuspectedCause};
 
 use crate::causes::just_before;
 use crate::remedies::next;
@@ -35,7 +33,7 @@ use crate::rules::queues::{availability, damage, migration, replicas, stranded};
 use crate::rules::sources::{hidden, silent, unread};
 use crate::rules::symptoms::{self, lagging, ports, reconnects, repeats, stopped, vanishing};
 use crate::rules::{Definition, Trait, applications, returning, runs, threshold};
-use draft::Finding;
+use finding::Finding;
 use rmqtop_history::Chronicle;
 use rmqtop_model::{Model, Moment, NodeState, SourceKind};
 use seen::Seen;
@@ -170,24 +168,14 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
     explanations().find(|known| known.id.eq_ignore_ascii_case(id))
 }
 
-/// Every finding of the model at this moment: worst first, each with its consequences directly
-/// below.
-pub fn all(model: &Model, now: Moment) -> Vec<FindingJson> {
-    release(&drafts(model, now))
-}
-
-pub fn release(drafts: &[Finding]) -> Vec<FindingJson> {
-    drafts.iter().map(Finding::release).collect()
-}
-
-/// The findings of `all`, before they are put into words.
-pub fn drafts(model: &Model, now: Moment) -> Vec<Finding> {
-    drafts_of(model, None, None, now, |_| true)
+/// Every finding of the model at this moment: worst first, each with its consequences directly below.
+pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
+    run_checks(model, None, None, now, |_| true)
 }
 
 /// What the detectors find without the rules that explain it.
 pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Finding> {
-    drafts_of(model, None, None, now, |check| {
+    run_checks(model, None, None, now, |check| {
         check
             .rules
             .iter()
@@ -195,7 +183,7 @@ pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Finding> {
     })
 }
 
-/// Like `drafts`, with what earlier looks have seen: since when each finding is there, and which keep returning.
+/// Like `all`, with what earlier looks have seen: since when each finding is there, and which keep returning.
 /// `chronicle` tells what happened before the first look.
 pub fn review(
     model: &Model,
@@ -203,10 +191,10 @@ pub fn review(
     chronicle: Option<&Chronicle>,
     now: Moment,
 ) -> Vec<Finding> {
-    drafts_of(model, Some(seen), chronicle, now, |_| true)
+    run_checks(model, Some(seen), chronicle, now, |_| true)
 }
 
-fn drafts_of(
+fn run_checks(
     model: &Model,
     mut seen: Option<&mut Seen>,
     chronicle: Option<&Chronicle>,
@@ -240,7 +228,7 @@ fn drafts_of(
 }
 
 /// The worst severity, if anything was found.
-pub fn worst(findings: &[FindingJson]) -> Option<Severity> {
+pub fn worst(findings: &[Finding]) -> Option<Severity> {
     findings
         .iter()
         .filter(|finding| finding.counts())

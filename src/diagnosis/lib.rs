@@ -13,9 +13,9 @@ pub mod what_if;
 
 pub use causes::cause::{Evidence, NextStep, Why};
 pub use findings::criticals::{Alert, Criticals, Edge};
-pub use findings::draft::Finding;
+pub use findings::finding::Finding;
 pub use findings::seen::{Seen, SeenFinding};
-pub use findings::{FindingJson, Severity};
+pub use findings::{FindingReport, Severity};
 pub use lint::cluster::Linted;
 pub use lint::rules::LintRule;
 pub use lint::{Defect, DefectPlace, Kind, Source};

@@ -1,5 +1,5 @@
 //! The rules that findings come from, and the macro with which a check defines them. The passes of
-//! `findings::drafts`, the console and the timeline ask a rule for its traits.
+//! `findings::all`, the console and the timeline ask a rule for its traits.
 
 pub mod applications;
 pub(crate) mod broker;
@@ -20,7 +20,7 @@ use rmqtop_runbooks::Runbook;
 use std::cmp::Ordering;
 
 /// The id of a rule. `define_check!` says what it means.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr, strum::EnumString)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[rustfmt::skip]
 pub enum Rule {
     A1, A2, A3, A4, A5, A6, A7, A8, A9, A10, A11,
@@ -32,8 +32,6 @@ pub enum Rule {
     R1, R2, R3,
     S1, S2, S3, S4, S5, S6, S7, S8, S9, S10, S11, S12, S13, S14, S15, S16, S17, S18,
     T1, V1, V2, V3, V4,
-    /// One that a caller of the library has made up.
-    Foreign,
 }
 
 /// What the findings of several rules have in common.
@@ -111,11 +109,6 @@ macro_rules! define_check {
 pub(crate) use define_check;
 
 impl Rule {
-    /// The rule of a released finding.
-    pub fn from_id(id: &str) -> Self {
-        id.parse().unwrap_or(Self::Foreign)
-    }
-
     pub(crate) fn id(self) -> &'static str {
         self.into()
     }
@@ -182,7 +175,7 @@ impl Rule {
         }
     }
 
-    pub(crate) fn is_note(self, severity: Severity) -> bool {
+    pub fn is_note(self, severity: Severity) -> bool {
         severity == Severity::Info && self.has(Trait::Note)
     }
 }

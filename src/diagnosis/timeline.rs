@@ -7,7 +7,8 @@ mod queues;
 
 pub use policies::PolicyKind;
 
-use crate::findings::{FindingJson, Severity, is_out_of_sight};
+use crate::findings::finding::Finding;
+use crate::findings::{FindingReport, Severity, is_out_of_sight};
 use policies::Policies;
 use queue_groups::QueueGroups;
 use queues::Leaders;
@@ -112,12 +113,12 @@ pub enum Change {
     /// A finding opened.
     FindingOpened {
         /// The finding.
-        finding: FindingJson,
+        finding: FindingReport,
     },
     /// The finding cleared, or it goes on with another severity or subject; in that case it also opens again.
     FindingClosed {
         /// The finding.
-        finding: FindingJson,
+        finding: FindingReport,
         /// Its new severity, if it continues.
         #[serde(skip)]
         now: Option<Severity>,
@@ -157,14 +158,14 @@ pub struct Differences {
     policies: Policies,
     operator_policies: Policies,
     connections: Option<u64>,
-    findings: BTreeMap<FindingKey, FindingJson>,
+    findings: BTreeMap<FindingKey, FindingReport>,
     queue_groups: QueueGroups,
 }
 
 impl Differences {
     /// The changes since the last call, including those caused by age alone; VIP changes come
     /// first.
-    pub fn look(&mut self, model: &Model, findings: &[FindingJson], now: Moment) -> Vec<Change> {
+    pub fn look(&mut self, model: &Model, findings: &[Finding], now: Moment) -> Vec<Change> {
         let mut found = Vec::new();
         self.look_at_vips(model, now, &mut found);
         self.look_at_nodes(model, now, &mut found);
@@ -313,17 +314,17 @@ impl Differences {
     fn look_at_findings(
         &mut self,
         model: &Model,
-        findings: &[FindingJson],
+        findings: &[Finding],
         now: Moment,
         found: &mut Vec<Change>,
     ) {
         let lost = self.lost_sources(model, now);
-        let key = |finding: &FindingJson| {
-            let id = finding.id.clone();
+        let key = |finding: &Finding| {
+            let id = finding.id().to_owned();
             (id, finding.subject.clone(), finding.severity)
         };
-        let open: BTreeMap<FindingKey, FindingJson> =
-            findings.iter().map(|it| (key(it), it.clone())).into_map();
+        let open: BTreeMap<FindingKey, FindingReport> =
+            findings.iter().map(|it| (key(it), it.report())).into_map();
         for (key, finding) in &self.findings {
             if !open.contains_key(key) {
                 let (id, subject, _) = key;
@@ -340,7 +341,7 @@ impl Differences {
         let mut seen: BTreeSet<FindingKey> = self.findings.keys().cloned().into_set();
         let opened = findings.iter().filter(|finding| seen.insert(key(finding)));
         found.extend(opened.map(|finding| Change::FindingOpened {
-            finding: finding.clone(),
+            finding: finding.report(),
         }));
         self.findings = open;
         self.queue_groups.update(model, now);
@@ -381,7 +382,7 @@ impl Change {
     }
 
     /// The finding that opened or closed, if any.
-    pub fn finding(&self) -> Option<&FindingJson> {
+    pub fn finding(&self) -> Option<&FindingReport> {
         if let Self::FindingOpened { finding } | Self::FindingClosed { finding, .. } = self {
             Some(finding)
         } else {

@@ -6,9 +6,9 @@
 mod audit;
 pub mod copy;
 pub(crate) mod expected;
+mod migrate;
 pub mod procedure;
 mod reader;
-mod released;
 pub mod remembered;
 mod reserve;
 pub(crate) mod state_dir;
@@ -305,7 +305,7 @@ pub fn path_of(state: &StateDir, run: &RunId) -> PathBuf {
 }
 
 fn line(seq: u64, event: &RunEvent) -> serde_json::Result<String> {
-    Ok(frame(seq, &released::write(event)?))
+    Ok(frame(seq, &serde_json::to_string(event)?))
 }
 
 fn frame(seq: u64, text: &str) -> String {
@@ -427,7 +427,7 @@ fn unframe(seq: u64, text: &[u8]) -> Result<&str, String> {
 }
 
 fn parse_line(seq: u64, text: &[u8], first: Option<&RunEvent>) -> Result<RunEvent, String> {
-    let event = released::read(unframe(seq, text)?).map_err(|error| error.to_string())?;
+    let event = migrate::read(unframe(seq, text)?).map_err(|error| error.to_string())?;
     match first {
         Some(first) if first.run != event.run => Err(format!("it belongs to run {}", event.run)),
         None if !matches!(event.what, RunEventKind::Announced { .. }) => {

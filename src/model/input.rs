@@ -37,6 +37,8 @@ enum InputError {
     TooLarge(u64),
     #[error("line {0} is not UTF-8; save the file as UTF-8")]
     Legacy(usize),
+    #[error("it has NUL bytes, like UTF-16 without a byte order mark; save the file as UTF-8")]
+    Nul,
     #[error("line {line} has {name} (U+{code:04X}); {advice}")]
     Character {
         line: usize,
@@ -53,11 +55,11 @@ impl From<InputError> for io::Error {
 }
 
 pub fn read(path: impl AsRef<Path>, limit_mb: u64) -> io::Result<DecodedFile> {
-    Ok(decode(&read_bytes(path, limit_mb)?))
+    decode(&read_bytes(path, limit_mb)?)
 }
 
 pub fn read_from(from: impl Read, limit_mb: u64) -> io::Result<DecodedFile> {
-    Ok(decode(&read_bytes_from(from, limit_mb)?))
+    decode(&read_bytes_from(from, limit_mb)?)
 }
 
 /// A file as it is. One that is too large is refused without being read.
@@ -82,33 +84,31 @@ pub fn check_size(bytes: u64, limit_mb: u64) -> io::Result<()> {
     Ok(())
 }
 
-fn decode(content: &[u8]) -> DecodedFile {
-    let utf16 = |content: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = content.as_chunks().0.iter().copied().map(unit).collect();
-        DecodedFile {
-            text: String::from_utf16_lossy(&units),
-            encoding: Encoding::Utf16,
-            legacy_line: None,
-        }
-    };
-    let (content, encoding) = match content {
-        [0xff, 0xfe, rest @ ..] | rest @ [1..=255, 0, 1..=255, 0, ..] => {
-            return utf16(rest, u16::from_le_bytes);
-        }
-        [0xfe, 0xff, rest @ ..] | rest @ [0, 1..=255, 0, 1..=255, ..] => {
-            return utf16(rest, u16::from_be_bytes);
-        }
-        [0xef, 0xbb, 0xbf, rest @ ..] => (rest, Encoding::Utf8WithBom),
-        _ => (content, Encoding::Utf8),
-    };
-    let legacy = content
-        .split(|byte| *byte == b'\n')
-        .position(|line| str::from_utf8(line).is_err());
-    DecodedFile {
-        text: String::from_utf8_lossy(content).into_owned(),
-        encoding,
-        legacy_line: legacy.map(|index| index + 1),
+/// The text is UTF-8, unless a byte order mark says otherwise.
+fn decode(content: &[u8]) -> io::Result<DecodedFile> {
+    let (text, used, is_damaged) = encoding_rs::UTF_8.decode(content);
+    if text.contains('\0') {
+        return Err(InputError::Nul.into());
     }
+    let encoding = if used != encoding_rs::UTF_8 {
+        Encoding::Utf16
+    } else if encoding_rs::Encoding::for_bom(content).is_some() {
+        Encoding::Utf8WithBom
+    } else {
+        Encoding::Utf8
+    };
+    let mut legacy_line = None;
+    if is_damaged {
+        let index = text
+            .lines()
+            .position(|line| line.contains(char::REPLACEMENT_CHARACTER));
+        legacy_line = index.map(|index| index + 1);
+    }
+    Ok(DecodedFile {
+        text: text.into_owned(),
+        encoding,
+        legacy_line,
+    })
 }
 
 impl DecodedFile {
@@ -219,16 +219,21 @@ mod tests {
     #[case(b"\xef\xbb\xbfpw\r\n")]
     #[case(b"\xff\xfep\0w\0\r\0\n\0")]
     #[case(b"\xfe\xff\0p\0w")]
-    #[case(b"p\0w\0")]
     #[case(b"pw\n# \xc3\xdc\xc2\xeb\n")]
     fn a_password_is_the_same_however_it_was_saved(#[case] saved: &[u8]) {
-        assert_eq!(decode(saved).first_line().unwrap(), "pw");
+        assert_eq!(decode(saved).unwrap().first_line().unwrap(), "pw");
+    }
+
+    #[test]
+    fn utf16_without_a_byte_order_mark_is_named() {
+        assert!(decode(b"p\0w\0").is_err_and(|error| error.to_string().contains("UTF-16")));
     }
 
     #[test]
     fn only_a_comment_may_be_in_a_legacy_encoding() {
-        assert!(decode(b"a = 'x' # \xc3\xdc\n").toml().is_ok());
+        assert!(decode(b"a = 'x' # \xc3\xdc\n").unwrap().toml().is_ok());
         let error = decode(b"# \xc3\xdc\na = \"#\xc3\xdc\"\n")
+            .unwrap()
             .toml()
             .unwrap_err();
         assert!(error.to_string().starts_with("line 2 is not UTF-8"));
@@ -245,6 +250,7 @@ mod tests {
         #[case] words: Option<&str>,
     ) {
         let error = decode(text.as_bytes())
+            .unwrap()
             .toml()
             .err()
             .map(|it| it.to_string());

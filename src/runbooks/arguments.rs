@@ -453,6 +453,16 @@ impl Answers {
         Shown::new(self.text(key))
     }
 
+    /// The raw answer, if it was given.
+    pub(crate) fn optional(&self, key: &str) -> Option<String> {
+        self.all(key).first().cloned()
+    }
+
+    /// The value of a flag in an action: its own name, if it was given.
+    pub(crate) fn flag(&self, key: &str) -> Option<Shown> {
+        self.has(key).then(|| Shown::new(key))
+    }
+
     pub(crate) fn has(&self, key: &str) -> bool {
         !self.all(key).is_empty()
     }

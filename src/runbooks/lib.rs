@@ -20,15 +20,14 @@ pub mod steps;
 pub mod templates;
 
 pub use action::{
-    Action, Harm, PackageManner, ReplayInto, RestartManner, Runbook, Selection, ServerManner,
-    ServiceOrder, StopManner,
+    Action, Harm, PackageManner, Removal, ReplayInto, RestartManner, Runbook, Selection,
+    ServerManner, ServiceOrder, StopManner,
 };
 pub use advice::refusal::Refusal;
 pub use advice::undo::{UndoArguments, WayBack};
 pub use advice::{Advice, AdvicePart, Suggestion};
 pub use arguments::consent::Consent;
 pub use arguments::fence::Attestation;
-pub use arguments::fields::Fields;
 pub use arguments::hint::{Completion, Hint, Typing};
 pub use arguments::{Answers, Arg, Asking, Choice, Fault, Marked, Place, Prompt, Takes};
 pub use conditions::checks::{Check, Severity};

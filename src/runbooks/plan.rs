@@ -5,7 +5,6 @@ pub mod difference;
 pub(crate) mod draft;
 pub mod fingerprint;
 pub(crate) mod harm;
-mod json;
 mod matches;
 pub mod remainder;
 pub(crate) mod target;
@@ -117,7 +116,7 @@ impl Plan {
     /// clients wait for its end.
     pub fn is_portable(&self, step: &Step) -> bool {
         matches!(
-            self.action.base(),
+            self.action,
             Action::QuorumMigrate { .. } | Action::QueueRedeclare(_)
         ) && self.steps.iter().any(|it| it.migrates().is_some())
             && matches!(
@@ -130,7 +129,10 @@ impl Plan {
     pub fn picks_messages(&self) -> bool {
         let mut calls = self.steps.iter().filter_map(Step::message_call);
         // Nor may a purge of the first few delete more after a kill.
-        let is_limited = self.action.options().limit.is_some();
+        let is_limited = self
+            .action
+            .removal()
+            .is_some_and(|removal| removal.limit.is_some());
         calls.any(|call| {
             let deletes = matches!(call, MessageCall::Scan(it) if it.outlet == Outlet::Nowhere);
             call.taken().is_some_and(|it| !it.only.is_empty()) || (deletes && is_limited)
@@ -265,14 +267,11 @@ pub struct Step {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contained: Option<Argv>,
     /// Must hold right before the command is sent.
-    #[serde(serialize_with = "json::questions")]
     pub before: Vec<Question>,
     /// If all of these already hold, the step is `AlreadySo` and nothing is sent. Empty: it is
     /// always sent.
-    #[serde(serialize_with = "json::questions")]
     pub already: Vec<Question>,
     /// Must all hold before the step counts as done. Never empty.
-    #[serde(serialize_with = "json::questions")]
     pub after: Vec<Question>,
     /// The time limit from sending the command until the postcondition holds.
     pub deadline: Duration,

@@ -7,7 +7,6 @@ pub(crate) use crate::advice::next_step::{aiming, waiting};
 pub(crate) use crate::advice::refusal::Refusal;
 pub(crate) use crate::advice::{Advice, Suggestion};
 pub(crate) use crate::arguments::consent::ACCEPT_SIDE_EFFECTS;
-pub(crate) use crate::arguments::fields::Fields;
 pub(crate) use crate::arguments::{
     Arg, Asking, Choice, Fault, Marked, NODE, OPTION, Place, Prompt, Takes, fault,
 };
@@ -17,8 +16,7 @@ pub(crate) use crate::conditions::facts::{Fact, whole_vhosts};
 pub(crate) use crate::conditions::judgement::{Judgement, moot, no, so, unknown, warning, yes};
 pub(crate) use crate::conditions::question::Question;
 pub(crate) use crate::conditions::requirements::{
-    ADMINISTRATOR, API_ONLY, CatalogEntry, MONITORING, POLICYMAKER, Requirements, SYNCHRONISER,
-    Tool, on_hosts,
+    ADMINISTRATOR, API_ONLY, MONITORING, POLICYMAKER, Requirements, SYNCHRONISER, Tool, on_hosts,
 };
 pub(crate) use crate::effects::effect::Effect;
 pub(crate) use crate::plan::draft::Draft;

@@ -6,10 +6,11 @@ use crate::arguments::consent::ACCEPT_LOSS;
 use crate::arguments::hint::Hint;
 use crate::arguments::{Answers, Arg, Fault, NODE, Place, Takes};
 use crate::conditions::contained::Outside;
+use crate::conditions::requirements::{API_ONLY, Requirements};
 use crate::documents::written::sentence;
 use crate::plan::target::Asked;
 use rmqtop_commands::shell::argv::quoted;
-use rmqtop_model::{NodeState, Shown, SourceKind, Subject};
+use rmqtop_model::{NodeState, Shown, SourceKind};
 use serde_json::{Map, Value};
 use std::fmt;
 use std::time::Duration;
@@ -45,10 +46,8 @@ pub struct RunbookSpec {
     pub is_advice: bool,
     /// Previews what a run would change, based on polled data; shown while the form is filled in.
     pub foretells: fn(Asked<'_>) -> Vec<Hint>,
-    /// The extra queries that its plan needs beyond regular polling.
-    pub asks: &'static [Ask],
-    /// The individual subjects that its plan looks up.
-    pub looks_into: fn(&Action) -> Vec<Subject>,
+    /// The facts, rights and access to hosts that it needs.
+    pub requires: Requirements,
     /// How long planning is repeated while its refusal may resolve itself.
     pub patience: Duration,
     /// The operation, if any, that cannot work on a program in a container.
@@ -83,8 +82,7 @@ pub(crate) const USUAL: RunbookSpec = RunbookSpec {
     takes_out: false,
     is_advice: false,
     foretells: |_| Vec::new(),
-    asks: &[],
-    looks_into: |_| Vec::new(),
+    requires: API_ONLY,
     // A member that just started, or a new queue, is reported within five seconds.
     patience: Duration::from_secs(6),
     outside: None,
@@ -172,23 +170,13 @@ impl RunbookSpec {
     /// The action in which each answer sets the field of the same name.
     pub(crate) fn plain_action(&self, given: &Answers) -> Result<Action, Fault> {
         let mut fields = Map::from_iter([("runbook".to_owned(), self.name.into())]);
-        let mut withheld = Map::new();
-        for arg in self.args.iter().filter(|arg| arg.key != ACCEPT_LOSS.key) {
-            let into = if arg.is_withheld() {
-                &mut withheld
-            } else {
-                &mut fields
-            };
-            into.extend(arg.value(given)?);
+        for arg in self.args {
+            if arg.key != ACCEPT_LOSS.key {
+                fields.extend(arg.value(given)?);
+            }
         }
-        let mut action: Action = serde_json::from_value(Value::Object(fields))
-            .map_err(|error| Fault::whole(error.to_string()))?;
-        if let Some(arguments) = action.arguments_mut() {
-            withheld
-                .retain(|_, it| !it.is_null() && it.as_array().is_none_or(|all| !all.is_empty()));
-            arguments.withheld.0 = withheld;
-        }
-        Ok(action)
+        serde_json::from_value(Value::Object(fields))
+            .map_err(|error| Fault::whole(error.to_string()))
     }
 
     /// Its summary and details, as sentences.
@@ -306,7 +294,7 @@ pub enum Down {
 
 /// A query that only runs for a plan, because it takes a few seconds on each host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ask {
+pub(crate) enum Ask {
     /// This source.
     Of(SourceKind),
     /// All queues, which costs the broker more than all other queries together.

@@ -202,7 +202,10 @@ fn every_command_reads_every_form(
     .unwrap();
     for form in [
         packed,
-        log.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        format!("\u{feff}{log}")
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect(),
     ] {
         let told = told(&form, words);
         assert!(told.contains("stream_queue"), "{told}");

@@ -7,7 +7,7 @@ use clap::Parser;
 use futures_util::{StreamExt, stream};
 use rmqtop_cli::commands::status::look;
 use rmqtop_cli::{Cli, Command, Demo};
-use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_diagnosis::{FindingReport, Severity};
 use rmqtop_model::clock;
 use rmqtop_runbooks::{RunEventKind, RunOutcome};
 use rmqtop_simulator::world::MEMORY_LIMIT;
@@ -149,8 +149,8 @@ impl Operator {
 
     /// One round; an error is a dead end.
     async fn follows_first_finding(&mut self) -> Result<(), String> {
-        let all = findings::all(&look(&self.demo.engine()).await, clock::now());
-        let counts = |it: &&FindingJson| it.counts() && it.severity > Severity::Info;
+        let all = rmqtop_testkit::reported(&look(&self.demo.engine()).await, clock::now());
+        let counts = |it: &&FindingReport| it.counts() && it.severity > Severity::Info;
         let first = all.iter().find(counts).ok_or("nothing is found")?;
         let causes = first.causes.join("\n");
         self.log

@@ -76,6 +76,8 @@ async fn a_restore_sets_the_protecting_policy_before_the_limit() {
     };
     let restore = Action::DefinitionsRestore {
         from: file.path().to_str().unwrap().into(),
+        vhost: None,
+        undo: None,
     };
     save(vec![policy("cap", 50, 1)]);
     let refusal = demo.engine().plan(&restore).await.unwrap_err();

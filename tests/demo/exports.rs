@@ -33,6 +33,7 @@ fn import(path: &Path, to: &str) -> Action {
         to: QueueName::new(to),
         from: None,
         create: Some("create".into()),
+        rekey: None,
     }
 }
 
@@ -98,6 +99,8 @@ async fn saved_definitions_can_be_restored() {
     assert!(fs::read_to_string(&path).unwrap().contains(DEAD));
     let restore = Action::DefinitionsRestore {
         from: path.to_str().unwrap().into(),
+        vhost: None,
+        undo: None,
     };
     done(&demo, restore).await;
 }

@@ -6,7 +6,6 @@ use crate::{begin, roots};
 use futures_util::{StreamExt, stream};
 use rmqtop_cli::Demo;
 use rmqtop_cli::commands::status::look;
-use rmqtop_diagnosis::findings;
 use rmqtop_executor::{Engine, RunHandle, StateDir, StatePlace};
 use rmqtop_model::{Mode, Model, RunId, clock};
 use rmqtop_runbooks::{RunEventKind, RunOutcome};
@@ -92,7 +91,7 @@ fn colleague(demo: &Demo, folder: &tempfile::TempDir) -> Engine {
 }
 
 fn causes(model: &Model, id: &str) -> String {
-    let all = findings::all(model, clock::now()).into_iter();
+    let all = rmqtop_testkit::reported(model, clock::now()).into_iter();
     all.filter(|finding| finding.id == id)
         .flat_map(|finding| finding.causes)
         .collect::<Vec<_>>()

@@ -30,7 +30,7 @@ mod upgrade;
 mod via_ssh;
 
 use rmqtop_cli::{Demo, DemoArgs};
-use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_diagnosis::{FindingReport, Severity};
 use rmqtop_model::{Model, clock};
 use rmqtop_runbooks::{Action, Consent, Plan, Refusal, Verdict};
 use rmqtop_simulator::{Release, Scenario};
@@ -71,8 +71,8 @@ pub(crate) async fn planned(demo: &Demo, action: &Action) -> Result<Plan, Refusa
 
 /// The root-cause findings above info level, each with its subject.
 pub(crate) fn roots(model: &Model) -> Vec<(String, String)> {
-    let all = findings::all(model, clock::now());
-    let counts = |finding: &&FindingJson| {
+    let all = rmqtop_testkit::reported(model, clock::now());
+    let counts = |finding: &&FindingReport| {
         finding.consequence_of.is_none() && finding.severity != Severity::Info
     };
     let roots = all.iter().filter(counts);

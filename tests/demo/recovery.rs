@@ -4,7 +4,7 @@ use crate::begin;
 use crate::runs::{done, execute};
 use rmqtop_cli::Demo;
 use rmqtop_cli::commands::status::look;
-use rmqtop_diagnosis::{FindingJson, findings};
+use rmqtop_diagnosis::FindingReport;
 use rmqtop_model::clock;
 use rmqtop_runbooks::{Action, Plan, RunEventKind, RunOutcome};
 use rmqtop_simulator::{Event, Kind, Release, Scenario};
@@ -20,13 +20,13 @@ async fn recover_fenced(demo: &Demo) -> Plan {
     plan
 }
 
-async fn finding(demo: &Demo, id: &str) -> Option<FindingJson> {
+async fn finding(demo: &Demo, id: &str) -> Option<FindingReport> {
     let model = look(&demo.engine()).await;
-    let all = findings::all(&model, clock::now());
+    let all = rmqtop_testkit::reported(&model, clock::now());
     all.into_iter().find(|it| it.id == id)
 }
 
-fn advises(finding: Option<FindingJson>, words: &str) -> bool {
+fn advises(finding: Option<FindingReport>, words: &str) -> bool {
     let causes = finding.unwrap().causes;
     causes
         .iter()

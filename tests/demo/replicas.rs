@@ -4,7 +4,6 @@ use crate::runs::{again, all_well, done, node, until, well_once_mirrors_catch_up
 use crate::{begin, begin_with};
 use rmqtop_cli::Demo;
 use rmqtop_cli::commands::status::look;
-use rmqtop_diagnosis::findings;
 use rmqtop_model::{HostName, Observation, QueueName, SourceId, SourceKind, clock};
 use rmqtop_runbooks::{Action, Refusal, Verdict};
 use rmqtop_simulator::{Event, Kind, Release, Scenario, Seats, StartTrouble};
@@ -70,7 +69,7 @@ async fn a_crashed_replica_is_found_and_replaced(
     let before = queues(&demo);
     happens(&demo, &[Event::ReplicaDamaged(2, 0)]).await;
     until(&demo, |found| found.iter().any(|(id, _)| id == "Q2")).await;
-    let found = findings::all(&look(&demo.engine()).await, clock::now());
+    let found = rmqtop_testkit::reported(&look(&demo.engine()).await, clock::now());
     let thin = found.iter().find(|it| it.id == "Q2").unwrap();
     assert!(thin.causes[0].contains("have crashed"), "{thin:#?}");
     assert_eq!(thin.command().unwrap(), repair(2, &[]).to_string());
@@ -189,7 +188,7 @@ async fn a_queue_without_a_majority_keeps_its_files_and_holds_up_no_other() {
     .await;
     assert_eq!(done(&demo, repair(2, &[])).await.len(), 2);
     until(&demo, |found| matches!(found, [(id, _)] if id == "Q1")).await;
-    let found = findings::all(&look(&demo.engine()).await, clock::now());
+    let found = rmqtop_testkit::reported(&look(&demo.engine()).await, clock::now());
     let lost = found.iter().find(|it| it.id == "Q1").unwrap();
     let next = lost.causes.last().unwrap();
     assert!(
@@ -216,7 +215,7 @@ async fn a_replica_that_runs_but_does_not_follow_is_found() {
         took: Duration::ZERO,
         outcome: Ok(serde_json::from_value(payload).unwrap()),
     });
-    let found = findings::all(&model, clock::now());
+    let found = rmqtop_testkit::reported(&model, clock::now());
     let lags = found.iter().find(|it| it.id == "Q19").unwrap();
     assert_eq!(lags.command().unwrap(), repair(2, &[]).to_string());
 }

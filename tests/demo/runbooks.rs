@@ -6,11 +6,11 @@ use crate::runs::{
 };
 use rmqtop_cli::Demo;
 use rmqtop_cli::commands::status::look;
-use rmqtop_diagnosis::findings;
 use rmqtop_model::{
     ClusterName, ConnectionRow, Looked, Mode, NodeType, Payload, QueueName, Shown, SourceKind,
     Start, VhostName, clock,
 };
+use rmqtop_runbooks::Removal;
 use rmqtop_runbooks::{Action, ReplayInto, RestartManner, RunOutcome, Selection, StopManner};
 use rmqtop_simulator::{Event, Kind, Release, Scenario, Seats};
 use rmqtop_testkit::planning::Planning;
@@ -304,7 +304,7 @@ async fn a_member_on_a_load_balancer_host_is_forgotten_and_rejoins(
         },
     )
     .await;
-    let found = findings::all(&look(&demo.engine()).await, clock::now());
+    let found = rmqtop_testkit::reported(&look(&demo.engine()).await, clock::now());
     let stopped = found.iter().find(|finding| finding.id == "N1").unwrap();
     assert_eq!(
         stopped.runbook.as_ref().map(ToString::to_string).as_deref(),
@@ -350,6 +350,9 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
         queues: vec![QueueName::new("orders.paid")],
         to: QueueName::new("stock"),
         which: Selection::first(0),
+        filter: None,
+        create: None,
+        rekey: None,
     };
     done(&demo, shift).await;
     // Use one queue of each type without clients: a queue that was empty at planning time must
@@ -360,6 +363,7 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
         let purge = Action::QueuePurge {
             vhost: vhost.clone(),
             queues: vec![queue.clone()],
+            removal: Removal::default(),
         };
         done(&demo, purge).await;
         assert!(messages(name).is_some());
@@ -367,6 +371,7 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
             vhost,
             queues: vec![queue],
             only: Vec::new(),
+            removal: Removal::default(),
         };
         done(&demo, delete).await;
         assert_eq!(messages(name), None);
@@ -381,6 +386,7 @@ async fn shown(demo: &Demo, queue: &str) -> Arc<Looked> {
         queue: QueueName::new(queue),
         limit: 5,
         from: Start::Last,
+        filter: None,
     };
     let engine = demo.engine();
     let plan = engine.plan(&look).await.unwrap();
@@ -408,6 +414,8 @@ async fn dead_letters_are_shown_and_replayed() {
         queues: vec![QueueName::new(queue)],
         into: ReplayInto::Exchange,
         which: Selection::first(0),
+        filter: None,
+        rekey: None,
     };
     done(&demo, replay(dead)).await;
     let refusal = demo.engine().plan(&replay(dead)).await.unwrap_err();

@@ -8,7 +8,6 @@ use clap::Parser;
 use regex::Regex;
 use rmqtop_cli::commands::status::look;
 use rmqtop_cli::{Cli, Command, Demo, StatusReport};
-use rmqtop_diagnosis::findings;
 use rmqtop_model::clock;
 use rmqtop_runbooks::{Action, Plan, Preflight, RunEvent, RunEventKind, Step, StepOutcome};
 use rmqtop_simulator::{CheckScript, Event, Release, Scenario, Size, Unit};
@@ -92,7 +91,7 @@ fn a_run(plan: &Plan, events: &[RunEvent]) -> Value {
 async fn stands(demo: &Demo) -> Value {
     let report = {
         let (model, now) = (look(&demo.engine()).await, clock::now());
-        StatusReport::new(&model, findings::all(&model, now), now)
+        StatusReport::new(&model, rmqtop_testkit::reported(&model, now), now)
     };
     let report = serde_json::to_value(&report).unwrap();
     let each = |of: &Value, words: &dyn Fn(&Value) -> String| -> Vec<String> {

@@ -15,6 +15,8 @@ fn migrate(pause: bool, ready: bool) -> Action {
         vhost: VhostName::new("/"),
         pause: pause.then(|| "pause-clients".into()),
         ready: ready.then(|| "clients-ready".into()),
+        ready_only: None,
+        undo: None,
     }
 }
 

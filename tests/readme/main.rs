@@ -367,7 +367,7 @@ fn sources(folder: &Path, all: &mut String) {
 #[test]
 fn every_finding_is_explained_and_no_id_is_used_twice() {
     let mut text = String::new();
-    sources(Path::new("src/diagnosis/findings"), &mut text);
+    sources(Path::new("src/diagnosis/rules"), &mut text);
     let given: BTreeSet<String> = ids(&text).collect();
     let known: BTreeSet<String> = explanations().map(|it| it.id.to_owned()).collect();
     assert_eq!(given, known);

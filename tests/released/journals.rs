@@ -34,6 +34,16 @@ fn plan_of(journal: &str) -> Plan {
     RunRecord::fold(&events(journal)).unwrap().plan
 }
 
+/// A field of today's JSON by the name that an old journal has for it.
+fn field(object: &Value, name: &str) -> Value {
+    match (name, object.get(name)) {
+        (_, Some(value)) => value.clone(),
+        ("socket", None) => object["via"].clone(),
+        ("on", None) => Value::from([object["row"]["on"].clone()]),
+        (_, None) => Value::Null,
+    }
+}
+
 /// The path of the first value of `was` that `is` lacks.
 pub(super) fn lost(was: &Value, is: &Value) -> Option<String> {
     // `a_member_is_spared_on_the_servers_that_its_plan_drains` covers this migration.
@@ -46,7 +56,7 @@ pub(super) fn lost(was: &Value, is: &Value) -> Option<String> {
     match (was, is) {
         (Value::Object(was), _) => was
             .iter()
-            .find_map(|(key, was)| Some(format!(".{key}{}", lost(was, &is[key])?))),
+            .find_map(|(key, was)| Some(format!(".{key}{}", lost(was, &field(is, key))?))),
         (Value::Array(was), Value::Array(is)) => {
             let (was, is) = (was.iter().filter(is_kept), is.iter().filter(is_kept));
             if was.clone().count() != is.clone().count() {

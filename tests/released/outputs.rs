@@ -3,7 +3,6 @@
 
 use crate::{Home, RELEASES, cluster, fixture, text_of};
 use rmqtop_cli::StatusReport;
-use rmqtop_diagnosis::findings;
 use rmqtop_runbooks::documents::export;
 use rmqtop_runbooks::{Action, Plan, RestartManner};
 use rmqtop_testkit::doubles::clock;
@@ -55,10 +54,26 @@ fn tick_off(missing: &mut BTreeSet<&str>, path: &str, value: &Value) {
     missing.remove(format!("{path}: {kind}").as_str());
 }
 
+/// The manual never showed these copies of other fields, and the changelog has their upgrade step.
+fn is_withdrawn(field: &str) -> bool {
+    let copies = [
+        ".change.haproxy.socket",
+        ".before[].on",
+        ".already[].on",
+        ".after[].on",
+    ];
+    copies
+        .iter()
+        .any(|copy| field.contains(&format!(".steps[]{copy}")))
+}
+
 fn assert_has_the_fields_of(list: &str, value: &Value) {
     for release in RELEASES {
         let fields = text_of(&format!("{release}/{list}"));
-        let mut missing = fields.lines().collect();
+        let mut missing = fields
+            .lines()
+            .filter(|field| !is_withdrawn(field))
+            .collect();
         tick_off(&mut missing, "", value);
         assert!(missing.is_empty(), "{release}/{list}: {missing:?}");
     }
@@ -77,12 +92,9 @@ fn a_plan_has_every_field_and_can_be_read_back() {
     let drain = steps
         .find(|it| it["change"]["haproxy"].is_object())
         .unwrap();
-    assert_eq!(
-        drain["change"]["haproxy"]["socket"],
-        "/run/haproxy/admin.sock"
-    );
+    assert_eq!(drain["change"]["haproxy"]["via"], "/run/haproxy/admin.sock");
     for field in ["already", "after"] {
-        assert_eq!(drain[field][0]["on"], Value::from(["rabbit-node1"]));
+        assert_eq!(drain[field][0]["row"]["on"], "rabbit-node1");
     }
     let read: Plan = serde_json::from_value(json["plan"].clone()).unwrap();
     assert_eq!(read, plan);
@@ -94,7 +106,7 @@ fn the_status_of_a_whole_cluster_has_every_field() {
     let mut cluster = cluster();
     cluster.alarms = vec![2];
     let model = cluster.model(clock());
-    let report = StatusReport::new(&model, findings::all(&model, clock()), clock());
+    let report = StatusReport::new(&model, rmqtop_testkit::reported(&model, clock()), clock());
     assert_has_the_fields_of("status.txt", &serde_json::to_value(report).unwrap());
 }
 

@@ -25,6 +25,8 @@ pub mod scene;
 pub mod stage;
 pub mod transcript;
 
+use rmqtop_diagnosis::{Finding, FindingReport, findings};
+use rmqtop_model::{Model, Moment};
 use std::path::{Path, PathBuf};
 
 /// A file or folder below `tests/fixtures`.
@@ -32,4 +34,12 @@ pub fn fixture(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../fixtures")
         .join(path)
+}
+
+/// The findings of `model` in words, as `check` prints them.
+pub fn reported(model: &Model, now: Moment) -> Vec<FindingReport> {
+    findings::all(model, now)
+        .iter()
+        .map(Finding::report)
+        .collect()
 }

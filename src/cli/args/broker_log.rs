@@ -2,6 +2,8 @@
 //! member or of several pods. Only a few entries are in memory at a time.
 
 use anyhow::{Context, anyhow};
+use encoding_rs::Encoding;
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rmqtop_history::evidence::given::failed_boots;
@@ -36,8 +38,6 @@ pub(crate) enum Wanted {
 
 struct LogFile {
     input: Box<dyn BufRead>,
-    /// Set for UTF-16.
-    unit: Option<fn([u8; 2]) -> u16>,
     written_at: Timestamp,
 }
 
@@ -55,6 +55,7 @@ struct Stream {
 impl LogFile {
     fn open(path: &Path, wanted: Wanted) -> io::Result<Self> {
         let mut written_at = clock::now().wall;
+        let mut encoding = None;
         let mut input: Box<dyn BufRead> = if path == Path::new("-") {
             Box::new(io::stdin().lock())
         } else {
@@ -66,7 +67,8 @@ impl LogFile {
                 .and_then(|time| time.try_into().ok())
                 .unwrap_or(written_at);
             if wanted == Wanted::Tail && facts.len() > TAIL.into() && !is_gzip(file.fill_buf()?) {
-                // An even place keeps UTF-16 readable.
+                // The end has no byte order mark of its own, and UTF-16 needs an even place.
+                encoding = Encoding::for_bom(file.fill_buf()?).map(|(encoding, _)| encoding);
                 file.seek(SeekFrom::Start((facts.len() - u64::from(TAIL)) & !1))?;
             }
             Box::new(file)
@@ -74,33 +76,23 @@ impl LogFile {
         if is_gzip(input.fill_buf()?) {
             input = Box::new(BufReader::new(flate2::bufread::MultiGzDecoder::new(input)));
         }
-        let unit: Option<fn([u8; 2]) -> u16> = match input.fill_buf()? {
-            [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => Some(u16::from_le_bytes),
-            [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => Some(u16::from_be_bytes),
-            _ => None,
-        };
+        let text = DecodeReaderBytesBuilder::new()
+            .encoding(encoding)
+            .build(input);
         Ok(Self {
-            input,
-            unit,
+            input: Box::new(BufReader::new(text)),
             written_at,
         })
     }
 
     fn next_line(&mut self) -> io::Result<Option<String>> {
-        let mut input = self.input.by_ref().take(LONGEST_LINE);
-        let line = if let Some(unit) = self.unit {
-            let mut units = Vec::new();
-            let mut pair = [0; 2];
-            while units.last() != Some(&10) && input.read_exact(&mut pair).is_ok() {
-                units.push(unit(pair));
-            }
-            String::from_utf16_lossy(&units)
-        } else {
-            let mut bytes = Vec::new();
-            input.read_until(b'\n', &mut bytes)?;
-            String::from_utf8_lossy(&bytes).into_owned()
-        };
-        Ok(Some(line).filter(|line| !line.is_empty()))
+        let mut line = Vec::new();
+        let length = self
+            .input
+            .by_ref()
+            .take(LONGEST_LINE)
+            .read_until(b'\n', &mut line)?;
+        Ok((length > 0).then(|| String::from_utf8_lossy_owned(line)))
     }
 }
 
@@ -167,7 +159,7 @@ pub(crate) fn scan(
     let mut streams: BTreeMap<String, Stream> = BTreeMap::new();
     let mut name = host_in(path);
     while let Some(line) = file.next_line().with_context(|| failure(path))? {
-        let line = line.trim_start_matches('\u{feff}');
+        let line = line.as_str();
         if streams.is_empty() && is_table_heading(line) {
             return Err(anyhow!(EXPORT).context(failure(path)));
         }

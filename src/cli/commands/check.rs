@@ -16,7 +16,7 @@ use futures_util::future::join_all;
 use rmqtop_connections::Cluster;
 use rmqtop_diagnosis::rules::flow::coverage;
 use rmqtop_diagnosis::rules::sources::silent;
-use rmqtop_diagnosis::{Finding, FindingJson, Linted, SeenFinding, Severity};
+use rmqtop_diagnosis::{Finding, FindingReport, Linted, SeenFinding, Severity};
 use rmqtop_forecast::outage::redundancy;
 use rmqtop_model::text::escape;
 use rmqtop_model::text::format::age;
@@ -115,13 +115,13 @@ struct CheckReport<'a> {
 #[derive(Serialize)]
 struct Advised {
     #[serde(flatten)]
-    finding: FindingJson,
+    finding: FindingReport,
     command: Option<String>,
 }
 
 impl Advised {
     fn of(draft: &Finding) -> Self {
-        let finding = draft.release();
+        let finding = draft.report();
         let command = finding.command();
         Self { finding, command }
     }

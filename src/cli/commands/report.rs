@@ -93,7 +93,7 @@ pub(super) fn of_console(app: &App, now: Moment) -> String {
         .filter_map(|(_, run)| run.as_ref().ok());
     let mut lines = sections(
         app,
-        &app.typed_findings,
+        &app.findings,
         runs.map(|run: &Run| &run.record),
         app.shown_at(now),
     );
@@ -214,8 +214,8 @@ fn finding(app: &App, finding: &Finding) -> Vec<String> {
     if finding.consequence_of.is_some() {
         return vec![format!("  - also: {title}")];
     }
-    let released = finding.release();
-    let since = released
+    let report = finding.report();
+    let since = report
         .first_seen
         .map(|at| format!(", since {}", time(app, at)));
     let head = format!(
@@ -227,11 +227,11 @@ fn finding(app: &App, finding: &Finding) -> Vec<String> {
     let command = finding
         .command()
         .map(|it| format!("next: {}", app.model.aim.bare(Rmqtop::run(it))));
-    let details = released
+    let details = report
         .accepted
         .into_iter()
-        .chain(released.evidence)
-        .chain(released.causes)
+        .chain(report.evidence)
+        .chain(report.causes)
         .chain(command);
     let details = details.map(|line| format!("  - {}", markdown(&line)));
     std::iter::once(head).chain(details).collect()

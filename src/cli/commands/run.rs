@@ -15,7 +15,7 @@ use rmqtop_commands::Execute;
 use rmqtop_connections::Cluster;
 use rmqtop_executor::{Controller, HostLockError, LockError, RunHandle, StartError, Stop};
 use rmqtop_model::{Mode, Rmqtop, RunId};
-use rmqtop_runbooks::{Action, Fields, PlanOffer, Proposal, Refusal, RunOutcome, RunRecord};
+use rmqtop_runbooks::{Action, PlanOffer, Proposal, Refusal, RunOutcome, RunRecord};
 use std::ops::ControlFlow::{Break, Continue};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
@@ -113,9 +113,7 @@ pub(crate) async fn run(
         }
         (Execute::Yes | Execute::No, run_format) => run_format.unwrap_or(RunFormat::Text),
     };
-    let has_stdout = args.execute
-        && matches!(action, Action::Tap(_))
-        && Fields::of(&action).get("output").is_none();
+    let has_stdout = args.execute && matches!(&action, Action::Tap(tap) if tap.output.is_none());
     let aside = has_stdout.then(|| out.aside());
     let out = aside.as_ref().unwrap_or(out);
     let engine = out.engine(cluster);

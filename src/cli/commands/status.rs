@@ -64,7 +64,7 @@ pub async fn run(cluster: &Cluster, args: &StatusArgs, out: &Out) -> anyhow::Res
     match args.format {
         StatusFormat::Json => out.line(&serde_json::to_string(&StatusReport::new(
             &model,
-            findings::release(&found),
+            found.iter().map(Finding::report).collect(),
             now,
         ))?)?,
         StatusFormat::Table => {
@@ -80,7 +80,7 @@ pub async fn run(cluster: &Cluster, args: &StatusArgs, out: &Out) -> anyhow::Res
 pub(super) fn line(model: &Model) -> ClusterLine {
     let now = clock::now();
     let (findings, _) = kept::review(&model.inventory.cluster, model, None, now);
-    ClusterLine::of(model, &findings::release(&findings), now)
+    ClusterLine::of(model, &findings, now)
 }
 
 /// Queries every source once, except those that start an Erlang VM on the hosts: `check` may run
@@ -104,7 +104,7 @@ pub(super) async fn survey_with(engine: Engine, logs: &[GivenLog]) -> Model {
 /// doing, and only those that have just answered, so that a dead one delays no alert.
 async fn excuse(engine: &Engine, model: &mut Model) {
     let now = clock::now();
-    let found = findings::drafts(model, now);
+    let found = findings::all(model, now);
     if !model.expected.is_empty() || !found.iter().any(Finding::may_be_of_a_run) {
         return;
     }

@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 use rmqtop_connections::Cluster;
 use rmqtop_diagnosis::findings::{self, follow_up, needs};
-use rmqtop_diagnosis::{Change, Criticals, Differences, FindingJson, RunClues, Seen};
+use rmqtop_diagnosis::{Change, Criticals, Differences, Finding, RunClues, Seen};
 use rmqtop_model::{HostName, Model, Moment, Observation, Pace, RunId, SourceKind, clock};
 use rmqtop_runbooks::record::learn_runs;
 use rmqtop_runbooks::{RunNews, RunRecord, StoredRun};
@@ -63,7 +63,7 @@ pub struct Line {
 pub struct Watcher {
     model: Model,
     last: Differences,
-    findings: Vec<FindingJson>,
+    findings: Vec<Finding>,
     /// The run in progress on this machine.
     run: Option<RunRecord>,
     /// Every run on the cluster, from this machine and from the hosts.
@@ -128,12 +128,12 @@ impl Watcher {
             .values()
             .filter_map(|kept| Some((kept.record.as_deref().ok()?, kept.writer)));
         learn_runs(&mut self.model, runs, now);
-        let drafts = findings::review(&self.model, &mut self.seen, None, now);
-        self.followed = follow_up::sources(&self.model, &drafts, now);
-        if let Some(hosts) = self.clues.renew(&self.model, drafts.iter()) {
+        let findings = findings::review(&self.model, &mut self.seen, None, now);
+        self.followed = follow_up::sources(&self.model, &findings, now);
+        if let Some(hosts) = self.clues.renew(&self.model, findings.iter()) {
             self.hosts_to_ask.send_replace(hosts);
         }
-        self.findings = findings::release(&drafts);
+        self.findings = findings;
         let found = self.last.look(&self.model, &self.findings, now);
         let found = found.into_iter();
         found.map(|what| Line { at: now.wall, what }).collect()

@@ -69,8 +69,8 @@ fn is_routine(plan: &Plan, step: usize, outcome: &StepOutcome) -> bool {
     matches!(outcome, StepOutcome::Done { .. })
         && step + 1 < plan.steps.len()
         && plan.steps.len() > 10
-        && matches!(plan.action.base(), Action::QueueDelete { .. })
-        && plan.action.options().save.is_none()
+        && matches!(plan.action, Action::QueueDelete { .. })
+        && plan.action.saves_to().is_none()
 }
 
 /// The current step rewrites its line until it ends.

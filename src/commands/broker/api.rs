@@ -3,7 +3,7 @@
 
 pub mod request;
 
-pub use request::{Disrupts, Password, PlannedRequest, Request, Right, path};
+pub use request::{Disrupts, Password, Request, Right, path};
 
 use crate::shell::argv::Argv;
 use rmqtop_model::{
@@ -122,8 +122,7 @@ pub enum ApiCall {
     /// Enables a feature flag.
     EnableFlag { flag: Shown },
     /// Any other request; `method`, `path` and `body` say which.
-    #[serde(untagged)]
-    Request(PlannedRequest),
+    Request(Request),
 }
 
 /// An HTTP method.

@@ -2,8 +2,6 @@
 //! page. The script is a constant; what varies is a validated argument, so that no name can end a line
 //! of the protocol or begin a second command.
 
-mod json;
-
 use crate::shell::argv::Argv;
 use rmqtop_model::{HaproxyName, SocketPath};
 use rmqtop_scripts::change::{SERVER_DOWN, SERVER_SHUTDOWN, SERVER_STATE, SERVER_WEIGHT};
@@ -133,9 +131,9 @@ impl Form {
 
 /// Sets the state of a server on one load balancer. A restart or reload of `HAProxy` undoes it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(into = "json::SetServerJson", try_from = "json::SetServerJson")]
 pub struct SetServer {
     /// Where HAProxy accepts the command.
+    #[serde(alias = "socket")]
     pub via: AdminChannel,
     /// The proxy the server belongs to.
     pub backend: HaproxyName,
@@ -145,6 +143,7 @@ pub struct SetServer {
     pub state: ServerState,
     /// Whether to first mark it as down until its checks succeed: the member behind it has stopped,
     /// and HAProxy has not noticed yet (management guide, "set server … health").
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_down: bool,
 }
 

@@ -6,7 +6,7 @@ use crate::theme::Role;
 use crate::widgets::{text, words};
 use ratatui::text::Span;
 use rmqtop_diagnosis::findings::explanation;
-use rmqtop_diagnosis::{Finding, FindingJson, Rule, Severity};
+use rmqtop_diagnosis::{Finding, Rule, Severity};
 use rmqtop_model::Subject;
 use rmqtop_model::text::words::and;
 
@@ -19,27 +19,26 @@ impl Page<'_> {
         }
     }
 
-    fn one_finding(&mut self, finding: &FindingJson) {
+    fn one_finding(&mut self, finding: &Finding) {
         let mark = words::finding(finding);
         let style = self.scene.bold(mark.role);
         let rows = text::wrap(&finding.title, self.columns.saturating_sub(2));
         let rows = rows.into_iter().map(|row| vec![Span::styled(row, style)]);
         self.parts
             .push(DetailPart::Wrapped(finding.title.clone(), rows.collect()));
-        let draft = finding.draft_in(&self.scene.app.typed_findings);
-        let age = draft
+        let age = finding
             .age_label(self.scene.at.wall)
             .map(|age| format!(" · {age}"));
         let word = format!(
             "{} {} about {}{}",
             finding.severity,
-            finding.id,
+            finding.id(),
             finding.subject,
             age.unwrap_or_default()
         );
         self.line(vec![self.scene.span_raw(Role::Dim, word)]);
         match &finding.accepted {
-            Some(until) if draft.is_muted => self.say(Role::Dim, until),
+            Some(until) if finding.is_muted => self.say(Role::Dim, until),
             Some(reason) => self.say(
                 Role::Dim,
                 &format!("accepted in your configuration: {reason}"),
@@ -47,7 +46,7 @@ impl Page<'_> {
             None => {}
         }
         // From a queue's finding, its application is what one wants to open.
-        for thing in draft.also_about.iter().chain([&draft.subject]) {
+        for thing in finding.also_about.iter().chain([&finding.subject]) {
             self.link_to(thing);
         }
         if !finding.impact.is_empty() {
@@ -57,37 +56,39 @@ impl Page<'_> {
             }
         }
         if !finding.causes.is_empty() {
-            self.heading(draft.likeliest_cause().map_or("Remedy", |_| "Cause"));
-            for cause in &draft.causes {
+            self.heading(finding.likeliest_cause().map_or("Remedy", |_| "Cause"));
+            for cause in &finding.causes {
                 self.say(Role::Text, &cause.to_string());
                 if let Some(disproof) = cause.disproof() {
                     self.say(Role::Dim, &disproof);
                 }
             }
         }
-        if !draft.just_before.is_empty() {
+        if !finding.just_before.is_empty() {
             self.heading("Just before");
-            for change in &draft.just_before {
+            for change in &finding.just_before {
                 self.say(Role::Text, &change.to_string());
             }
         }
         self.heading("Evidence");
-        for why in &draft.evidence {
+        for why in &finding.evidence {
             self.say(Role::Text, &why.to_string());
         }
         if !finding.evidence_ages.is_empty() {
             self.say(Role::Dim, &format!("read: {}", and(&finding.evidence_ages)));
         }
-        self.advice(finding, &draft);
+        self.advice(finding);
     }
 
-    fn advice(&mut self, finding: &FindingJson, draft: &Finding) {
-        if let Some(explained) = explanation(&finding.id) {
+    fn advice(&mut self, finding: &Finding) {
+        if let Some(explained) = explanation(finding.id()) {
             if finding.impact != [explained.means.trim_end_matches('.')] {
                 self.heading("What it means");
                 self.say(Role::Dim, explained.means);
             }
-            if finding.runbook.is_none() && draft.next_step().is_none() && draft.remedy().is_some()
+            if finding.runbook.is_none()
+                && finding.next_step().is_none()
+                && finding.remedy().is_some()
             {
                 self.heading("What to do");
                 self.say(Role::Text, explained.next);
@@ -105,11 +106,11 @@ impl Page<'_> {
     pub(crate) fn lead_with_findings(&mut self, thing: &Subject, later: &[String]) -> Vec<String> {
         let (app, mut said) = (self.scene.app, Vec::new());
         for finding in app
-            .typed_findings
+            .findings
             .iter()
             .filter(|it| it.things().any(|own| own == thing))
         {
-            let mark = words::mark_of(finding);
+            let mark = words::finding(finding);
             let signs = std::iter::once(self.scene.sign(mark.role, mark.glyph))
                 .chain(std::iter::repeat(Span::raw(" ")));
             let title = match finding.span.staleness(self.scene.at.wall) {
@@ -128,7 +129,7 @@ impl Page<'_> {
                 .push(DetailPart::Wrapped(title.clone(), rows.collect()));
             // The queue's own answer covers an error that keeps its consumers away.
             let is_answered = !later.is_empty()
-                && app.typed_findings.iter().any(|it| {
+                && app.findings.iter().any(|it| {
                     it.subject == *thing
                         && it
                             .consequence_of
@@ -150,8 +151,8 @@ impl Page<'_> {
         said
     }
 
-    pub(crate) fn findings_about(&mut self, is_it: impl Fn(&FindingJson) -> bool) {
-        let found: Vec<FindingJson> = self
+    pub(crate) fn findings_about(&mut self, is_it: impl Fn(&Finding) -> bool) {
+        let found: Vec<Finding> = self
             .scene
             .app
             .findings

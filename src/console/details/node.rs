@@ -6,7 +6,8 @@ use crate::theme::Role;
 use crate::widgets::glyphs::Glyph;
 use crate::widgets::words;
 use ratatui::text::Span;
-use rmqtop_diagnosis::FindingJson;
+use rmqtop_diagnosis::Finding;
+use rmqtop_diagnosis::Trait;
 use rmqtop_model::text::format;
 use rmqtop_model::{
     CanaryPath, HostName, NodeName, NodeState, NodeView, ServerRow, Shown, Subject,
@@ -96,7 +97,7 @@ impl Page<'_> {
     }
 
     /// Whether a finding is about a node, or about its host.
-    fn concerns_node(&self, view: &NodeView<'_>) -> impl Fn(&FindingJson) -> bool + use<> {
+    fn concerns_node(&self, view: &NodeView<'_>) -> impl Fn(&Finding) -> bool + use<> {
         let (own, host) = (view.subject(), view.host.map(|host| host.name.clone()));
         // A partition is a finding about the whole cluster.
         let is_partitioned = self
@@ -105,9 +106,9 @@ impl Page<'_> {
             .model
             .partitioned(self.scene.at)
             .contains(&view.name);
-        move |it: &FindingJson| {
+        move |it: &Finding| {
             it.subject == own
-                || (is_partitioned && it.is_partition())
+                || (is_partitioned && it.rule.has(Trait::Partition))
                 || matches!(&it.subject, Subject::Host(other) if Some(other) == host.as_ref())
         }
     }

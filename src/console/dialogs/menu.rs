@@ -14,7 +14,7 @@ use crate::runbooks::offers::Offer;
 use crate::state::App;
 use crate::state::msg::KeyPress;
 use crokey::key;
-use rmqtop_diagnosis::{Finding, FindingJson};
+use rmqtop_diagnosis::Finding;
 use rmqtop_model::{Moment, NodeName, Ordered, Resource, RunId, Subject};
 use rmqtop_runbooks::{Group, Harm, Runbook, RunbookSpec, Suggestion};
 
@@ -271,7 +271,7 @@ impl App {
 
     /// The finding with the runbook for `finding`, if a form can start from it without a selected row.
     fn mender<'a>(&'a self, finding: &'a Finding) -> Option<&'a Finding> {
-        finding.mended_by(&self.typed_findings).filter(|it| {
+        finding.mended_by(&self.findings).filter(|it| {
             it.subject == self.model.subject()
                 || it.runbook.as_ref().is_some_and(|it| !it.answers.is_empty())
                 || self.model.node_of(&it.subject).is_some()
@@ -286,8 +286,7 @@ impl App {
         } else {
             self.finding(subject).filter(|it| it.runbook.is_none())?
         };
-        let finding = finding.draft_in(&self.typed_findings);
-        let mender = self.mender(&finding)?;
+        let mender = self.mender(finding)?;
         Some(Subject::Finding {
             id: mender.id().to_owned(),
             about: Box::new(mender.subject.clone()),
@@ -297,7 +296,7 @@ impl App {
 
     /// The runbook of a finding, or of the worst one about a thing. For a server, those about its node count too.
     fn runbook_for(&self, subject: &Subject, node: Option<&NodeName>) -> Option<&'static str> {
-        let runbook = |finding: &FindingJson| Some(<&str>::from(finding.runbook.as_ref()?.runbook));
+        let runbook = |finding: &Finding| Some(<&str>::from(finding.runbook.as_ref()?.runbook));
         if let Some(finding) = self.finding(subject) {
             return runbook(finding);
         }
@@ -369,7 +368,7 @@ impl App {
         if let Some(answer) = answer {
             menu.select(answer);
         } else if let Some(finding) = finding {
-            (menu.unanswered, menu.selected) = (Some(finding.id.clone()), NOTHING);
+            (menu.unanswered, menu.selected) = (Some(finding.id().to_owned()), NOTHING);
         } else if let Some(runbook) =
             usual.or(self.pane().runbook.filter(|_| self.followed().is_none()))
         {

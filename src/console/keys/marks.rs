@@ -55,7 +55,7 @@ impl App {
         let Some(action) = action.filter(|action| action.harm() == Harm::Loss) else {
             return;
         };
-        for subject in (action.spec().looks_into)(action) {
+        for subject in (action.requirements().looks_into)(action) {
             for list in self.lists.values_mut() {
                 list.marked.remove(&subject);
             }

@@ -19,7 +19,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 use ratatui::text::Span;
-use rmqtop_diagnosis::{Finding, FindingJson, Severity};
+use rmqtop_diagnosis::{Finding, Severity};
 use rmqtop_model::{Moment, Subject};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 /// A finding, and its position among those of the same rule about the same thing.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FindingRow<'a> {
-    finding: &'a FindingJson,
+    finding: &'a Finding,
     nth: usize,
 }
 
@@ -48,11 +48,10 @@ impl Listing for Findings {
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [FindingsLine<'_>]> {
         let mut seen: BTreeMap<(&str, &Subject), usize> = BTreeMap::new();
-        let is_listed = |finding: &&FindingJson| {
-            finding.consequence_of.is_none() || !finding.draft_in(&app.typed_findings).is_in_family
-        };
+        let is_listed =
+            |finding: &&Finding| finding.consequence_of.is_none() || !finding.is_in_family;
         let found = app.findings.iter().filter(is_listed).map(|finding| {
-            let next = seen.entry((&finding.id, &finding.subject)).or_default();
+            let next = seen.entry((finding.id(), &finding.subject)).or_default();
             let nth = *next;
             *next += 1;
             FindingsLine::Finding(FindingRow { finding, nth })
@@ -70,7 +69,7 @@ impl Listing for Findings {
     fn subject(row: &FindingsLine<'_>) -> Subject {
         match row {
             FindingsLine::Finding(FindingRow { finding, nth }) => Subject::Finding {
-                id: finding.id.clone(),
+                id: finding.id().to_owned(),
                 about: Box::new(finding.subject.clone()),
                 nth: *nth,
             },
@@ -91,7 +90,7 @@ impl Listing for Findings {
         match row {
             FindingsLine::Finding(FindingRow { finding, .. }) => {
                 text.extend([
-                    &finding.id,
+                    finding.id(),
                     " ",
                     &finding.subject.name(),
                     " ",
@@ -111,7 +110,7 @@ impl Listing for Findings {
 /// The findings that pass the filter, laid out for one width.
 #[derive(Debug)]
 pub(super) struct FindingsSheet<'a> {
-    shown: Vec<Cow<'a, Finding>>,
+    shown: Vec<&'a Finding>,
     /// The selected one, if the keys are among them.
     selected: Option<usize>,
     /// Whether there is nothing but notes.
@@ -122,7 +121,7 @@ impl<'a> FindingsSheet<'a> {
     pub(super) fn of(scene: &Scene<'a>) -> Self {
         let (rows, selected) = list::shown::<Findings>(scene);
         let findings = rows.into_iter().filter_map(|row| match row {
-            FindingsLine::Finding(row) => Some(row.finding.draft_in(&scene.app.typed_findings)),
+            FindingsLine::Finding(row) => Some(row.finding),
             FindingsLine::Queue(_) => None,
         });
         let shown: Vec<_> = findings.collect();
@@ -144,7 +143,7 @@ impl<'a> FindingsSheet<'a> {
 
     fn blocks(&self, scene: &Scene<'_>, width: u16, has_room: bool) -> Vec<Block> {
         let width = usize::from(width.saturating_sub(5));
-        let of = |(number, finding): (usize, &Cow<'_, Finding>)| {
+        let of = |(number, finding): (usize, &&Finding)| {
             let is_selected = Some(number) == self.selected;
             let mut lines = block(scene, finding, width, is_selected, has_room);
             let is_quiet = finding.severity == Severity::Info || finding.accepted.is_some();
@@ -240,7 +239,7 @@ fn follows_change(finding: &Finding) -> bool {
 
 /// Info, and what is accepted or muted, takes one line until it is selected.
 fn quiet(scene: &Scene<'_>, finding: &Finding) -> Vec<Span<'static>> {
-    let mark = words::mark_of(finding);
+    let mark = words::finding(finding);
     let reason = finding
         .accepted
         .as_ref()
@@ -277,7 +276,7 @@ fn block(
     is_selected: bool,
     has_room: bool,
 ) -> Vec<Vec<Span<'static>>> {
-    let mark = words::mark_of(finding);
+    let mark = words::finding(finding);
     if finding.consequence_of.is_some() && !is_selected {
         return consequence(scene, finding, width.saturating_sub(1), has_room);
     }

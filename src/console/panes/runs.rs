@@ -115,9 +115,9 @@ impl<'a> RunRow<'a> {
             name.to_owned()
         } else if let Action::QueuePurge { .. }
         | Action::QueueDelete { .. }
-        | Action::QueueLook { .. } = action.base()
+        | Action::QueueLook { .. } = action
         {
-            match (action.source_queues(), &action.options().pattern) {
+            match (action.source_queues(), action.queue_pattern()) {
                 ([one], _) => one.to_string(),
                 (_, Some(_)) => "matching queues".to_owned(),
                 (several, None) => count(several.len(), "queue"),

@@ -186,7 +186,7 @@ impl App {
         let due = needs::due(&self.model, now)
             .into_iter()
             .chain(self.incident_sources())
-            .chain(follow_up::sources(&self.model, &self.typed_findings, now))
+            .chain(follow_up::sources(&self.model, &self.findings, now))
             .chain(self.due_in_background(now))
             .chain(self.list_due_for_preview(now))
             .chain(self.usage_due_for_preview(now));
@@ -206,7 +206,7 @@ impl App {
         let shows_publishers = self.opened().is_some_and(|thing| {
             let is_unroutable = self
                 .finding(&thing)
-                .is_some_and(|finding| finding.draft_in(&self.typed_findings).rule == Rule::Q11);
+                .is_some_and(|finding| finding.rule == Rule::Q11);
             is_unroutable
                 || matches!(
                     thing,

@@ -4,7 +4,7 @@
 use crate::dialogs::Modal;
 use crate::state::App;
 use crate::state::timeline::News;
-use rmqtop_diagnosis::{FindingJson, Severity};
+use rmqtop_diagnosis::{Finding, Severity};
 use rmqtop_model::{Demand, IntoTree, Moment, Observation, Pace, Payload, SourceKind};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -31,7 +31,7 @@ impl App {
             && self.notice(now).is_none()
     }
 
-    fn urgent_findings(&self) -> impl Iterator<Item = &FindingJson> {
+    fn urgent_findings(&self) -> impl Iterator<Item = &Finding> {
         self.findings
             .iter()
             .filter(|finding| matches!(finding.severity, Severity::Critical | Severity::Unknown))

@@ -94,8 +94,8 @@ impl App {
 
     /// What a look with a filter has found and what it could not judge, and the way back to a plan that waits.
     pub(crate) fn search_result(&self, record: &RunRecord) -> Option<String> {
-        let is_search = matches!(record.plan.action.base(), Action::QueueLook { .. })
-            && record.plan.has_filter();
+        let is_search =
+            matches!(record.plan.action, Action::QueueLook { .. }) && record.plan.has_filter();
         let step = record.steps.first().filter(|_| is_search)?;
         let StepState::Over {
             result: StepOutcome::Done { proof },

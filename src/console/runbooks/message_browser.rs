@@ -80,7 +80,7 @@ impl App {
         let run = self.runs.own().or_else(|| self.runs.latest());
         self.look = run.and_then(|run| {
             let action = &run.record.plan.action;
-            let Action::QueueLook { limit, from, .. } = action.base() else {
+            let Action::QueueLook { limit, from, .. } = action else {
                 return None;
             };
             let row = self
@@ -92,7 +92,7 @@ impl App {
                 queue: looked.queue.clone(),
                 limit: *limit,
                 from: *from,
-                search: action.options().filter.clone(),
+                search: action.filter().map(str::to_owned),
                 ready: row.and_then(|row| row.figures().ready),
             })
         });

@@ -135,7 +135,7 @@ impl App {
             return None;
         }
         let mut reported = self
-            .typed_findings
+            .findings
             .iter()
             .filter_map(|finding| finding.open_run());
         let unfinished = reported.find(|run| self.procedures.records.contains_key(run));

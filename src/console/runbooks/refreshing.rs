@@ -35,13 +35,13 @@ impl App {
         };
         let action = &run.record.plan.action;
         let only_reads = matches!(
-            action.base(),
+            action,
             Action::QueueLook { .. } | Action::QueueExport { remove: None, .. }
         );
         if only_reads || run.record.plan.is_tap() {
             return Vec::new();
         }
-        (action.spec().looks_into)(action)
+        (action.requirements().looks_into)(action)
     }
 
     pub(super) fn await_counts(&mut self, id: &RunId, now: Moment) {

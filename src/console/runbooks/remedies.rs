@@ -64,12 +64,9 @@ impl App {
     /// The remedy of a finding, or of the worst one about a thing. The clients stand for the whole cluster.
     pub(crate) fn remedy_for(&self, subject: &Subject) -> Option<Suggestion> {
         if let Some(finding) = self.finding(subject) {
-            return self.remedy_of(&finding.draft_in(&self.typed_findings));
+            return self.remedy_of(finding);
         }
-        let mut findings = self
-            .typed_findings
-            .iter()
-            .filter(|finding| finding.counts());
+        let mut findings = self.findings.iter().filter(|finding| finding.counts());
         let worst = findings
             .find(|finding| *subject == Subject::Clients || finding.subject.is_about(subject))?;
         self.remedy_of(worst)
@@ -99,7 +96,7 @@ impl App {
         } else if let Subject::Finding { about, .. } = subject {
             return self.run_behind(about);
         }
-        let mut findings = self.typed_findings.iter();
+        let mut findings = self.findings.iter();
         findings
             .find(|finding| *subject == Subject::Clients || finding.subject.is_about(subject))?
             .open_run()

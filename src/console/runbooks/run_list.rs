@@ -196,7 +196,7 @@ impl App {
 
     /// The unfinished run that the findings report.
     pub(crate) fn open_run(&self) -> Option<&Run> {
-        let mut reported = self.typed_findings.iter().filter_map(Finding::open_run);
+        let mut reported = self.findings.iter().filter_map(Finding::open_run);
         reported.find_map(|id| self.runs.get(id))
     }
 
@@ -234,9 +234,7 @@ impl App {
         if self.frozen.is_some() || self.runs.own().is_some() {
             return None;
         }
-        self.runs
-            .clues
-            .renew(&self.model, self.typed_findings.iter())
+        self.runs.clues.renew(&self.model, self.findings.iter())
     }
 
     /// What the current run explains.

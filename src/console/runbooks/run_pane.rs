@@ -19,7 +19,7 @@ impl Run {
         action.node().is_some()
             || action.spec().takes_down != Down::Nothing
             || matches!(
-                action.base(),
+                action,
                 Action::StartCluster | Action::Rebalance | Action::ClientsRebalance { .. }
             )
     }
@@ -67,7 +67,7 @@ impl App {
         let is_due = matches!(event.what, RunEventKind::StepEnded { .. }) && self.frozen.is_none();
         let run = self.runs.get(&event.run)?;
         let moves_vip = matches!(
-            run.record.plan.action.base(),
+            run.record.plan.action,
             Action::VipMove { .. } | Action::Service { .. }
         );
         (is_due && (moves_vip || run.is_on_members())).then_some(Effect::PollMembers)

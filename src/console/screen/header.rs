@@ -297,7 +297,7 @@ fn found(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let muted = || {
         let roots = scene
             .app
-            .typed_findings
+            .findings
             .iter()
             .filter(|it| it.consequence_of.is_none());
         roots

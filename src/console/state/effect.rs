@@ -1,5 +1,5 @@
 //! Owns everything that the console may request from outside. `App::update` returns these effects,
-//! and `tui::runtime` performs them. In monitor mode no effect is produced that leads to a change:
+//! and the `Backend` performs them. In monitor mode no effect is produced that leads to a change:
 //! `Effect::is_harmless` lists those that are allowed.
 
 use super::msg::Ticket;
@@ -7,13 +7,21 @@ use super::views::Views;
 use crate::keys::command::SavedAs;
 use rmqtop_commands::Confirmation;
 use rmqtop_history::SampleQuery;
-use rmqtop_model::{Pace, RunId, SourceKind, Subject};
+use rmqtop_model::{HostName, Pace, RunId, SourceKind, Subject};
 use rmqtop_runbooks::{Action, Attestation, Order, Plan, PlanOffer, RunRecord};
 use std::sync::Arc;
 
 /// Something to do outside the screen.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
+    /// Start the sources, and follow the runs and procedures. It comes once, after the first frame.
+    Start,
+    /// Ask these hosts for the runs of other machines; answered by `Msg::HostJournals`.
+    AskForRuns(Vec<HostName>),
+    /// Find out where purged messages can be saved; answered by `Msg::CopyFolder`.
+    FindCopyFolder,
+    /// Name the sources that a plan is waiting for; answered by `Msg::Awaited`.
+    ListAwaited,
     /// Quit the console; whatever runs on hosts continues.
     Quit(Leaving),
     /// Poll every source now.
@@ -120,7 +128,11 @@ impl Effect {
     /// Whether monitor mode allows this effect: it neither changes anything nor leads to a change.
     pub fn is_harmless(&self) -> bool {
         match self {
-            Self::Quit(_)
+            Self::Start
+            | Self::AskForRuns(_)
+            | Self::FindCopyFolder
+            | Self::ListAwaited
+            | Self::Quit(_)
             | Self::PollNow
             | Self::PollMembers
             | Self::SetPace(_)

@@ -61,9 +61,7 @@ impl Flags {
 impl App {
     /// Whether no finding says that something is wrong now.
     pub(crate) fn has_only_notes(&self) -> bool {
-        let mut findings = self.findings.iter();
-        findings
-            .all(|finding| finding.is_note() || finding.draft_in(&self.typed_findings).is_quiet())
+        self.findings.iter().all(Finding::is_note)
     }
 
     /// The worst finding about `thing` that is more than info, and neither accepted nor muted.

@@ -4,7 +4,7 @@
 use super::App;
 use super::list::List;
 use crate::keys::command::{COMMANDS, CommandSpec};
-use rmqtop_diagnosis::FindingJson;
+use rmqtop_diagnosis::Finding;
 use rmqtop_model::{Moment, NodeName, Shown, Subject};
 
 /// A pane as the screen state sees it. `view` describes and draws it.
@@ -170,13 +170,13 @@ impl App {
     }
 
     /// The finding to which `subject` refers.
-    pub fn finding(&self, subject: &Subject) -> Option<&FindingJson> {
+    pub fn finding(&self, subject: &Subject) -> Option<&Finding> {
         let Subject::Finding { id, about, nth } = subject else {
             return None;
         };
         self.findings
             .iter()
-            .filter(|finding| finding.id == *id && finding.subject == **about)
+            .filter(|finding| finding.id() == id && finding.subject == **about)
             .nth(*nth)
     }
 

@@ -15,8 +15,8 @@ const REFRESH: Duration = Duration::from_secs(60);
 /// The answer to `Effect::Samples`.
 #[derive(Debug, Clone)]
 pub struct Sampled {
-    pub(crate) query: SampleQuery,
-    pub(crate) answer: Result<ChartSeries, SourceFailure>,
+    pub query: SampleQuery,
+    pub answer: Result<ChartSeries, SourceFailure>,
 }
 
 #[derive(Debug, Clone, Default)]

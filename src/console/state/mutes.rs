@@ -79,7 +79,7 @@ impl App {
                 finding.things().any(|thing| *thing == selected)
             }
         };
-        groups(&self.typed_findings).find(|group| group.iter().any(is_it))
+        groups(&self.findings).find(|group| group.iter().any(is_it))
     }
 
     /// Why nothing can be muted now.

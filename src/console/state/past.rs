@@ -100,7 +100,7 @@ impl App {
         kept.push_back(Kept {
             at: now,
             model: Snapshot::new(model, kept.back().map(|last| &last.model)),
-            findings: self.typed_findings.clone(),
+            findings: self.findings.clone(),
             depth: self.changes.depth.shown(),
         });
         while kept.front().is_some_and(|first| now.since(first.at) > SPAN) {

@@ -177,7 +177,7 @@ impl App {
             .last()
             .map_or(&[][..], |page| page.rows.as_slice());
         let safeguards = |vhost| Safeguards::new(&self.model, vhost, rows, now);
-        self.kept_keys = match self.last_planned.as_ref().map(Action::base) {
+        self.kept_keys = match &self.last_planned {
             Some(Action::PolicySet { rule }) => safeguards(&rule.vhost).after_setting(rule).kept,
             Some(Action::PolicyClear { vhost, name }) => {
                 safeguards(vhost).after_clearing(name).kept
@@ -196,8 +196,7 @@ impl App {
             .as_ref()
             .filter(|_| match self.modals.last() {
                 Some(Modal::Confirm(confirm)) => {
-                    matches!(confirm.purpose, Purpose::Run)
-                        && confirm.plan.action.base() == planned.base()
+                    matches!(confirm.purpose, Purpose::Run) && confirm.plan.action == *planned
                 }
                 other => other
                     .and_then(Modal::refusal)

@@ -15,8 +15,9 @@ pub(crate) use depth::DeepestQueues;
 pub(crate) use run_note::RunNote;
 
 use jiff::Timestamp;
+use rmqtop_diagnosis::Trait;
 use rmqtop_diagnosis::timeline::names;
-use rmqtop_diagnosis::{Change, Differences, Finding, FindingJson, VipState, findings};
+use rmqtop_diagnosis::{Change, Differences, Finding, VipState};
 use rmqtop_model::text::format::short_age;
 use rmqtop_model::{
     HostName, IntoTree, MetricsHistory, Model, Moment, NodeName, NodeState, RunId, SourceKind,
@@ -221,35 +222,14 @@ impl Changes {
     pub fn look(
         &mut self,
         model: &Model,
-        findings: &[FindingJson],
-        run: Option<&str>,
-        now: Moment,
-    ) -> News {
-        let known = findings::drafts(model, now);
-        let drafts = findings.iter().map(|it| it.draft_in(&known).into_owned());
-        let run = run.map(RunNote::from_command_line);
-        self.observe(
-            model,
-            findings,
-            &drafts.collect::<Vec<_>>(),
-            run.as_ref(),
-            now,
-        )
-    }
-
-    /// `drafts` are the `findings` in their typed form.
-    pub(super) fn observe(
-        &mut self,
-        model: &Model,
-        findings: &[FindingJson],
-        drafts: &[Finding],
+        findings: &[Finding],
         run: Option<&RunNote>,
         now: Moment,
     ) -> News {
         self.depth.look(model, now);
         self.history.look(model, self.depth.unavailable, now);
         let mut found = self.last.look(model, findings, now);
-        found.retain(|change| !self.is_folded(change, drafts));
+        found.retain(|change| !self.is_folded(change));
         let halves = found
             .iter_mut()
             .filter_map(|it| self.join_moves(it, model, now));
@@ -280,7 +260,7 @@ impl Changes {
             if !(self.is_announced(&found, subject, change) || passed || goes_on(change, &found)) {
                 let unseen_for = self.unseen_for(change, model, now);
                 let cause = self.dropped_by_move(change, now);
-                let cause = cause.or_else(|| cause::of(subject, change, drafts, run));
+                let cause = cause.or_else(|| cause::of(subject, change, findings, run));
                 let cause = cause.or_else(|| self.beside_run(change, run, unseen_for, now));
                 let what = Event::Cluster(Box::new(change.clone()));
                 self.add(what, subject.clone(), cause, now);
@@ -294,7 +274,7 @@ impl Changes {
         self.note_lists(model);
         self.follow_late_lists(model, now);
         self.explain_move(model, run, now);
-        self.explain_faults(drafts, now);
+        self.explain_faults(findings, now);
         news
     }
 
@@ -474,9 +454,9 @@ fn goes_on(change: &Change, found: &[(Subject, Change)]) -> bool {
     };
     let takes_over = |(subject, other): &(Subject, Change)| {
         *subject == old.subject
-            && matches!(other, Change::FindingOpened { finding } if finding.is_partition())
+            && matches!(other, Change::FindingOpened { finding } if finding.rule.has(Trait::Partition))
     };
-    old.is_partition() && found.iter().any(takes_over)
+    old.rule.has(Trait::Partition) && found.iter().any(takes_over)
 }
 
 /// Leaves out first sightings, which are no changes, and `VipMoved`, because `Vip` says the same.

@@ -1,21 +1,20 @@
 //! Owns the loop: wait for anything, apply all that is queued, draw once, and carry out effects.
 //! Decides nothing about the screen: `App::update` does.
 
-use super::{Backend, Offered, input, modes, title};
+use super::{Backend, Reply, input, modes, title};
 use crate::dialogs::Modal;
 use crate::screen::{self, Drawn};
 use crate::state::App;
-use crate::state::effect::{Effect, Leaving, Recheck};
-use crate::state::history::Sampled;
-use crate::state::msg::{Msg, Planned, Ticket};
+use crate::state::effect::{Effect, Leaving};
+use crate::state::msg::Msg;
 use crate::state::timeline::News;
 use crate::theme::Theme;
 use anyhow::{Context, bail};
 use crossterm::event::Event;
-use futures_util::{FutureExt, Stream, StreamExt};
+use futures_util::stream::BoxStream;
+use futures_util::{Stream, StreamExt};
 use ratatui::Terminal;
-use rmqtop_history::SampleQuery;
-use rmqtop_model::{HostName, Observation, clock};
+use rmqtop_model::{Observation, clock};
 use std::ops::ControlFlow;
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
@@ -98,8 +97,6 @@ pub struct Runtime<T: ratatui::backend::Backend> {
     next_frame: Instant,
     suspends: bool,
     copy_folder_asked: Option<Instant>,
-    /// Asks these hosts for their journals.
-    hosts_to_ask: tokio::sync::watch::Sender<Vec<HostName>>,
     /// The observations that wait for the next tick.
     gathered: Vec<Observation>,
 }
@@ -127,7 +124,6 @@ where
             next_frame: Instant::now(),
             suspends: false,
             copy_folder_asked: None,
-            hosts_to_ask: tokio::sync::watch::Sender::default(),
             gathered: Vec::new(),
         }
     }
@@ -144,35 +140,9 @@ where
 
     /// Starts the sources.
     pub fn begin(&mut self) {
-        self.backend.start();
+        let _goes_on = self.perform(Effect::Start);
         self.app.ask_again();
         self.app.earlier.is_searching = true;
-        let history = self.backend.history();
-        self.answer(history.map(|chronicle| Msg::History(chronicle.into())));
-        let mut procedures = self.backend.follow_procedures();
-        let answers = self.answers.0.clone();
-        tokio::spawn(async move {
-            while let Some(news) = procedures.recv().await {
-                if answers.send(Msg::Procedure(news)).await.is_err() {
-                    return;
-                }
-            }
-        });
-        let local_runs = self.backend.follow();
-        self.forward(local_runs, Msg::Runs);
-        let other_runs = self.backend.follow_hosts(self.hosts_to_ask.subscribe());
-        self.forward(other_runs, Msg::HostJournals);
-    }
-
-    fn forward<N: Send + 'static>(&self, mut stream: mpsc::Receiver<N>, msg: fn(N) -> Msg) {
-        let answers = self.answers.0.clone();
-        tokio::spawn(async move {
-            while let Some(news) = stream.recv().await {
-                if answers.send(msg(news)).await.is_err() {
-                    return;
-                }
-            }
-        });
     }
 
     /// Draws the state as it is now.
@@ -197,7 +167,9 @@ where
 
     /// Runs until the console exits.
     ///
-    /// # Errors The terminal failed.
+    /// # Errors
+    ///
+    /// The terminal failed.
     pub async fn run(
         &mut self,
         mut input: impl Stream<Item = std::io::Result<Event>> + Unpin,
@@ -264,7 +236,7 @@ where
     /// Applies a message, and the answers that are queued behind it.
     fn take(&mut self, msg: Msg) -> ControlFlow<Leaving, Redraw> {
         if let (Msg::Ticked, Some(Modal::Surveying(_))) = (&msg, self.app.modals.last()) {
-            self.apply(Msg::Awaited(self.backend.pending()))?;
+            self.perform(Effect::ListAwaited)?;
         }
         let mut redraw = Redraw::AtOnce;
         if let Msg::Observed(seen) = msg {
@@ -313,113 +285,57 @@ where
     fn apply(&mut self, msg: Msg) -> ControlFlow<Leaving> {
         let is_key = matches!(msg, Msg::Key(_));
         let effects = self.app.update(msg, clock::now());
-        self.find_copy_folder(is_key);
-        if let Some(hosts) = self.app.hosts_to_ask_for_runs() {
-            self.hosts_to_ask.send_replace(hosts);
+        if self.is_copy_folder_due(is_key) {
+            self.copy_folder_asked = Some(Instant::now());
+            self.perform(Effect::FindCopyFolder)?;
         }
-        effects
-            .into_iter()
-            .try_for_each(|effect| self.perform(effect))
-    }
-
-    fn perform(&mut self, effect: Effect) -> ControlFlow<Leaving> {
-        match effect {
-            Effect::Quit(leaving) => return Break(leaving),
-            Effect::PollNow => self.backend.poll_now(),
-            Effect::PollMembers => self.backend.poll_members(),
-            Effect::SetPace(pace) => self.backend.set_pace(pace),
-            Effect::LookAt(kinds) => self.backend.look_at(&kinds),
-            Effect::LookInto(thing) => self.backend.look_into(thing.as_ref()),
-            Effect::Copy(text) => self.backend.copy(&text),
-            Effect::Samples(query) => self.ask_for_samples(query),
-            Effect::Bell => modes::ring(),
-            Effect::Glance(cluster) => {
-                let answer = self.backend.glance(&cluster).map(Box::new);
-                self.answer(answer.map(move |line| Msg::Glanced { cluster, line }));
-            }
-            Effect::Suspend => self.suspends = true,
-            Effect::Save(form) => {
-                let saved = self.backend.save(&self.app, form);
-                return self.apply(Msg::Reported(saved));
-            }
-            Effect::Keep(views) => {
-                if let Err(reason) = self.backend.keep(&views) {
-                    return self.apply(Msg::Reported(Err(reason)));
-                }
-            }
-            Effect::Procedure(order) => self.backend.order_procedure(order),
-            Effect::StopRun { run } => self.backend.stop_run(&run),
-            Effect::Plan {
-                ticket,
-                action,
-                attested,
-            } => {
-                let offered = self.backend.offer(action, attested);
-                self.await_offer(ticket, offered, Msg::Planned);
-            }
-            Effect::Review { ticket, run } => {
-                let offered = self.backend.offer_rest(run);
-                self.await_offer(ticket, offered, Msg::Planned);
-            }
-            Effect::Recheck(Recheck { ticket, offer }) => {
-                let offered = self.backend.recheck(offer);
-                self.await_offer(ticket, offered, Msg::Rechecked);
-            }
-            Effect::Abandon { record } => {
-                let run = record.run.clone();
-                let answer = self.backend.abandon(*record);
-                self.answer(answer.map(move |answer| Msg::Abandoned { run, answer }));
-            }
-            Effect::Execute { plan, confirmation } => {
-                let begun = self.backend.execute(*plan, confirmation);
-                return self.apply(Msg::Begun(begun));
-            }
-            Effect::Resume {
-                record,
-                confirmation,
-            } => {
-                let begun = self.backend.resume_run(*record, confirmation);
-                return self.apply(Msg::Begun(begun));
-            }
+        if let Some(hosts) = self.app.hosts_to_ask_for_runs() {
+            self.perform(Effect::AskForRuns(hosts))?;
+        }
+        for effect in effects {
+            self.perform(effect)?;
         }
         Continue(())
     }
 
-    fn ask_for_samples(&mut self, query: SampleQuery) {
-        let answer = self.backend.samples(query.clone());
-        self.answer(answer.map(|answer| Msg::Sampled(Sampled { query, answer }.into())));
-    }
-
-    fn await_offer(&self, ticket: Ticket, offered: Offered, msg: fn(Planned) -> Msg) {
-        self.answer(async move {
-            let answer = Box::new(offered.await);
-            msg(Planned { ticket, answer })
-        });
-    }
-
-    /// Asks where purged messages can be saved once the cluster is known, and again now and then while keys are pressed.
-    fn find_copy_folder(&mut self, is_key: bool) {
-        let model = &self.app.model;
-        let is_due = match self.copy_folder_asked {
-            Some(asked) => is_key && asked.elapsed() > COPY_FOLDER_AGE,
-            None => {
-                model.queues.last().is_some()
-                    && model.brokers.values().any(|it| it.last().is_some())
-            }
-        };
-        if is_due {
-            self.copy_folder_asked = Some(Instant::now());
-            let folder = self.backend.copy_folder(model);
-            self.answer(folder.map(Msg::CopyFolder));
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "the backend performs all others"
+    )]
+    fn perform(&mut self, effect: Effect) -> ControlFlow<Leaving> {
+        match effect {
+            Effect::Quit(leaving) => return Break(leaving),
+            Effect::Bell => modes::ring(),
+            Effect::Suspend => self.suspends = true,
+            _ => match self.backend.perform(effect, &self.app) {
+                Reply::None => {}
+                Reply::Now(msg) => return self.apply(*msg),
+                Reply::Later(messages) => self.forward(messages),
+            },
         }
+        Continue(())
     }
 
-    /// Awaits an answer without blocking the loop.
-    fn answer(&self, answer: impl Future<Output = Msg> + Send + 'static) {
+    /// The place for purged messages is looked for once the cluster is known, and again now and then while keys are
+    /// pressed.
+    fn is_copy_folder_due(&self, is_key: bool) -> bool {
+        if let Some(asked) = self.copy_folder_asked {
+            return is_key && asked.elapsed() > COPY_FOLDER_AGE;
+        }
+        let model = &self.app.model;
+        model.queues.last().is_some()
+            && model.brokers.values().any(|broker| broker.last().is_some())
+    }
+
+    /// Queues the messages as they come, without blocking the loop.
+    fn forward(&self, mut messages: BoxStream<'static, Msg>) {
         let answers = self.answers.0.clone();
         tokio::spawn(async move {
-            // If the console has ended, nobody waits for the answer.
-            let _gone = answers.send(answer.await).await;
+            while let Some(msg) = messages.next().await {
+                if answers.send(msg).await.is_err() {
+                    return;
+                }
+            }
         });
     }
 }

@@ -5,7 +5,7 @@ use super::glyphs::Glyph;
 use crate::state::flags::Flag;
 use crate::state::timeline::{Event, TimelineEntry};
 use crate::theme::Role;
-use rmqtop_diagnosis::{Change, Finding, FindingJson, Severity};
+use rmqtop_diagnosis::{Change, Finding, Severity};
 use rmqtop_forecast::Standing;
 use rmqtop_model::cluster::node;
 use rmqtop_model::cluster::partition::PARTITIONED;
@@ -210,7 +210,12 @@ pub fn change(entry: &TimelineEntry) -> Mark {
                 is_out_of_sight: true,
                 ..
             } => Mark::new(Glyph::Unknown, Role::Unknown, ""),
-            Change::FindingOpened { finding: found } => finding(found),
+            Change::FindingOpened { finding } => headline(
+                &finding.title,
+                finding.severity,
+                finding.expected,
+                finding.accepted.is_some(),
+            ),
             Change::FindingClosed { now: None, .. } | Change::Source { .. } => {
                 Mark::new(Glyph::Well, Role::Dim, "")
             }
@@ -247,21 +252,25 @@ pub fn severity(severity: Option<Severity>) -> (Glyph, Role) {
     }
 }
 
-/// A finding's severity.
-pub fn finding(finding: &FindingJson) -> Mark {
-    mark_of(&finding.to_draft())
+/// The title of a finding, with the sign of its severity.
+pub fn finding(finding: &Finding) -> Mark {
+    headline(
+        &finding.title,
+        finding.severity,
+        finding.expected,
+        finding.accepted.is_some(),
+    )
 }
 
-pub(crate) fn mark_of(finding: &Finding) -> Mark {
-    let words = &finding.title;
-    if finding.expected {
-        return Mark::new(Glyph::Expected, Role::Expected, words);
+fn headline(title: &str, level: Severity, is_expected: bool, is_accepted: bool) -> Mark {
+    if is_expected {
+        return Mark::new(Glyph::Expected, Role::Expected, title);
     }
-    if finding.accepted.is_some() {
-        return Mark::new(Glyph::Resting, Role::Dim, words);
+    if is_accepted {
+        return Mark::new(Glyph::Resting, Role::Dim, title);
     }
-    let (glyph, role) = severity(Some(finding.severity));
-    Mark::new(glyph, role, words)
+    let (glyph, role) = severity(Some(level));
+    Mark::new(glyph, role, title)
 }
 
 /// What a row says about its finding.

@@ -1,5 +1,5 @@
-//! The typed lines of a draft: causes, next steps and evidence. Their `Display` makes the sentences of the
-//! released `Finding`; nothing reads those back.
+//! The typed lines of a finding: causes, next steps and evidence. Their `Display` makes the sentences, and nothing
+//! reads those back.
 
 use crate::remedies::remedy::Remedy;
 use rmqtop_model::{Aim, SourceKind};
@@ -38,8 +38,6 @@ pub enum Proof {
     Journal,
     /// The configuration of rmqtop.
     Configuration,
-    /// A caller of the library says so.
-    Caller,
 }
 
 impl From<SourceKind> for Proof {
@@ -185,8 +183,6 @@ impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Proved(_, words) => f.write_str(words),
-            // A caller's guess names no observation.
-            Self::Suspected { sign, guess, .. } if sign.is_empty() => f.write_str(guess),
             Self::Suspected { sign, guess, .. } => write!(f, "{sign}: {guess}"),
             Self::NotKnown(None) => f.write_str("not known"),
             Self::NotKnown(Some(words)) => write!(f, "not known: {words}"),

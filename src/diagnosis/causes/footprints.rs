@@ -3,7 +3,7 @@
 
 use super::stall;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::{Rule, Trait};
 use rmqtop_model::changes::span;
 use rmqtop_model::metrics::flow::STEP;

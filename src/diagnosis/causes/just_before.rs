@@ -4,7 +4,7 @@
 use super::cause::NextStep;
 use super::footprints;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::{Rule, Trait, returning};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;

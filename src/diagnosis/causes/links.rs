@@ -5,7 +5,7 @@
 use super::cause::Why;
 use super::footprints::{self, blocks_all_clients, takes_members};
 use crate::findings::Severity;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::rules::broker::{admission, partition};
 use crate::rules::flow::drain;
 use crate::rules::{Rule, Trait};

@@ -1,7 +1,7 @@
 //! The minute in which members wait for a silent one. Clients can still connect then, but whatever needs that member
 //! stands still. Used for the impact of findings.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{FailureKind, Met, Model, Moment, NodeState, NodeView, SourceKind};

@@ -2,7 +2,7 @@
 //! count until the acceptance expires. Critical findings cannot be accepted.
 
 use super::Severity;
-use super::draft::Finding;
+use super::finding::Finding;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use rmqtop_model::{Accepted, Model, Moment, Ordered};

@@ -1,6 +1,6 @@
 //! Owns the age of a finding's evidence: how long ago each kind of source behind it was asked.
 
-use super::FindingJson;
+use super::FindingReport;
 use crate::rules::Rule;
 use crate::rules::queues::replicas;
 use crate::rules::symptoms::stopped;
@@ -74,12 +74,12 @@ pub(super) fn newest(model: &Model, kinds: &[SourceKind]) -> Option<Moment> {
 
 /// Whether a finding that has gone may only be out of sight. `lost` are the sources that have stopped answering.
 pub(crate) fn is_out_of_sight(
-    finding: &FindingJson,
+    finding: &FindingReport,
     lost: &[SourceKind],
     model: &Model,
     now: Moment,
 ) -> bool {
-    let rule = Rule::from_id(&finding.id);
+    let rule = finding.rule;
     let mut ages = finding.evidence_ages.iter();
     ages.any(|age| lost.contains(&age.source))
         || rule

@@ -1,7 +1,7 @@
 //! What a finding says about the present state of its queue. Samples and logs are read less often than the list of
 //! queues, so a newer list may contradict it, which ends it at once.
 
-use super::draft::Finding;
+use super::finding::Finding;
 use jiff::Timestamp;
 use rmqtop_model::queues::is_unavailable;
 use rmqtop_model::{Model, QueueRow, QueueType, SpanState, Subject};

@@ -1,7 +1,8 @@
 //! Owns the alerts for critical findings: one when a finding has lasted for a moment, and one when
 //! it clears.
 
-use super::{FindingJson, Severity};
+use super::finding::Finding;
+use super::{FindingReport, Severity};
 use rmqtop_model::{IntoTree, Moment};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +20,7 @@ pub struct Criticals(BTreeMap<(String, String), Critical>);
 
 #[derive(Debug, Clone)]
 struct Critical {
-    finding: FindingJson,
+    finding: FindingReport,
     /// Whether the last check still found it.
     is_there: bool,
     /// When it entered this state.
@@ -31,7 +32,7 @@ struct Critical {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
     /// The finding as last seen.
-    pub finding: FindingJson,
+    pub finding: FindingReport,
     /// Whether it opened or closed.
     pub edge: Edge,
 }
@@ -48,10 +49,10 @@ pub enum Edge {
 
 impl Criticals {
     /// Returns the alerts that are due now.
-    pub fn look(&mut self, findings: &[FindingJson], now: Moment) -> Vec<Alert> {
-        let key = |finding: &FindingJson| (finding.id.clone(), finding.subject.name());
+    pub fn look(&mut self, findings: &[Finding], now: Moment) -> Vec<Alert> {
+        let key = |finding: &Finding| (finding.id().to_owned(), finding.subject.name());
         // A fault is not over because a run has begun to work on it.
-        let stands = |it: &FindingJson| self.0.get(&key(it)).is_some_and(|it| it.is_reported);
+        let stands = |it: &Finding| self.0.get(&key(it)).is_some_and(|it| it.is_reported);
         let critical = findings.iter().filter(|it| {
             it.severity == Severity::Critical && (it.counts() || (it.expected && stands(it)))
         });
@@ -64,7 +65,7 @@ impl Criticals {
                 standing.since = now;
             }
             if let Some(finding) = found {
-                standing.finding = finding.clone();
+                standing.finding = finding.report();
             }
             let needs = if standing.is_there { LASTS } else { STAYS_AWAY };
             let lasts = now.since(standing.since) >= needs;
@@ -83,7 +84,7 @@ impl Criticals {
         });
         let new = current.into_iter().map(|(key, finding)| {
             let standing = Critical {
-                finding: finding.clone(),
+                finding: finding.report(),
                 is_there: true,
                 since: now,
                 is_reported: false,
@@ -97,8 +98,8 @@ impl Criticals {
 #[cfg(test)]
 mod tests {
     use super::{Alert, Criticals};
-    use crate::findings::draft::Finding;
-    use crate::findings::{FindingJson, Severity};
+    use crate::findings::Severity;
+    use crate::findings::finding::Finding;
     use crate::rules::Rule;
     use jiff::Timestamp;
     use rmqtop_model::{Moment, Subject};
@@ -110,11 +111,10 @@ mod tests {
         let mut alerts = Criticals::default();
         let looks = seconds.chars().enumerate();
         let events = looks.flat_map(|(second, there)| {
-            let finding =
-                Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "down").release();
+            let finding = Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "down");
             let expected = there == 'e';
             let found = if there == '#' || expected {
-                vec![FindingJson {
+                vec![Finding {
                     expected,
                     ..finding
                 }]

@@ -3,7 +3,7 @@
 //! target.
 
 use super::Severity;
-use super::draft::Finding;
+use super::finding::Finding;
 use crate::rules::{Rule, Trait};
 use rmqtop_model::{Model, Moment, Ordered, Subject};
 

@@ -1,7 +1,7 @@
 //! Owns the order of findings: the worst cause first, each followed by its consequences.
 
 use super::Severity;
-use super::draft::{Finding, Root};
+use super::finding::{Finding, Root};
 use crate::rules::broker::partition;
 use crate::rules::{Rule, Trait};
 use rmqtop_model::queues::family;

@@ -1,7 +1,7 @@
 //! The sources that are read more often while a finding lasts, so that its repair shows soon. A calm cluster has none.
 
 use super::Severity;
-use super::draft::Finding;
+use super::finding::Finding;
 use crate::rules::{Rule, returning};
 use rmqtop_model::changes::span;
 use rmqtop_model::{Change, ChangeKind, Demand, Model, Moment, SourceKind, Subject, Switch};

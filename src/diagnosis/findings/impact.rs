@@ -1,7 +1,7 @@
 //! Owns what a finding means for clients: whether they can connect, and which queues they cannot use.
 
 use super::Severity;
-use super::draft::{Finding, Root};
+use super::finding::{Finding, Root};
 use crate::causes::stall;
 use crate::rules::{Rule, Trait};
 use rmqtop_model::text::words::and;

@@ -2,7 +2,7 @@
 //! cleared.
 
 use super::Severity;
-use super::draft::Finding;
+use super::finding::Finding;
 use crate::rules::Rule;
 use crate::rules::returning::{self, OFTEN};
 use jiff::{SignedDuration, Timestamp};
@@ -201,8 +201,8 @@ impl SeenFinding {
 #[cfg(test)]
 mod tests {
     use super::Seen;
-    use crate::findings::draft::Finding;
-    use crate::findings::{self, FindingJson, Severity};
+    use crate::findings::finding::Finding;
+    use crate::findings::{FindingReport, Severity};
     use crate::rules::Rule;
     use jiff::{SignedDuration, Timestamp};
     use rmqtop_model::Subject;
@@ -211,11 +211,11 @@ mod tests {
         Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minute)
     }
 
-    fn look(seen: &mut Seen, minute: i64, is_there: bool) -> Vec<FindingJson> {
+    fn look(seen: &mut Seen, minute: i64, is_there: bool) -> Vec<FindingReport> {
         let finding = || Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down");
         let mut found: Vec<Finding> = is_there.then(finding).into_iter().collect();
         seen.record(&mut found, at(minute));
-        findings::release(&found)
+        found.iter().map(Finding::report).collect()
     }
 
     #[test]

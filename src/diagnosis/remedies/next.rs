@@ -13,7 +13,7 @@ pub(crate) use front::{order, service_runbook};
 
 use crate::causes::cause::NextStep;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::{Definition, Rule, Trait};
 use rmqtop_model::{Model, Moment, Rmqtop};
 use rmqtop_runbooks::{Advice, Runbook, advice};

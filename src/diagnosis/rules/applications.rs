@@ -6,7 +6,7 @@ use super::symptoms::{log_hints, repeats};
 use super::{Rule, define_check, holder};
 use crate::causes::links;
 use crate::findings::claims::Claim;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::client_remedy;
 use rmqtop_model::clients::connections::FEW;

@@ -5,7 +5,7 @@ use super::Rule;
 use super::broker::admission;
 use super::front::canary::{is_spared, ways};
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::next::on_cluster;
 use jiff::{SignedDuration, Timestamp};
 use rmqtop_model::haproxy::server_mapping::port_of;

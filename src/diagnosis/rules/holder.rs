@@ -3,7 +3,7 @@
 
 use crate::causes::cause::Cause;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::next::on_cluster;
 use rmqtop_model::clients::identity::addresses;
 use rmqtop_model::queues::family;

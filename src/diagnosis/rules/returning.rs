@@ -2,7 +2,7 @@
 //! healthy.
 
 use super::{Rule, define_check};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use jiff::Timestamp;
 use rmqtop_model::changes::span;

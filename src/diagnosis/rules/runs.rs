@@ -4,7 +4,7 @@
 use super::queues::replicas;
 use super::{Rule, Trait, define_check};
 use crate::causes::cause::{Cause, Proof, Why};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::on_member;
 use jiff::{SignedDuration, Timestamp};

@@ -13,7 +13,7 @@ pub mod vanishing;
 
 use super::Rule;
 use crate::findings::Severity;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use rmqtop_model::text::format::age;
 use rmqtop_model::{Model, Ordered, QueueName, VhostName};
 use std::cmp::Reverse;

@@ -4,7 +4,7 @@ mod named;
 
 use super::{Rule, define_check};
 use crate::causes::cause::NextStep;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use rmqtop_model::text::format::{age, share};
 use rmqtop_model::text::words::{count, some};

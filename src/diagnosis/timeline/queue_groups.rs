@@ -1,7 +1,7 @@
 //! Follows the queues behind Q1 and Q2. These findings group queues by their missing members, so one of them can close
 //! only because its queues have moved to another, as when a second member stops.
 
-use crate::findings::{FindingJson, Severity};
+use crate::findings::{FindingReport, Severity};
 use crate::rules::queues::availability::queue_group;
 use rmqtop_model::queues::{absent, trouble};
 use rmqtop_model::{Model, Moment, Subject};
@@ -18,7 +18,7 @@ impl QueueGroups {
     /// How bad the queues of a closed finding are now, unless one of them has got better.
     pub(super) fn lasting_severity(
         &self,
-        closed: &FindingJson,
+        closed: &FindingReport,
         model: &Model,
         now: Moment,
     ) -> Option<Severity> {

@@ -111,12 +111,8 @@ impl Engine {
                 Fact::Journal(what) => self.recall(what, model),
                 Fact::Export { from, vhost } => {
                     model.saved_definitions = Some(
-                        Box::pin(self.saved_definitions(
-                            from,
-                            vhost.as_deref(),
-                            action.options().undo.as_ref(),
-                        ))
-                        .await,
+                        Box::pin(self.saved_definitions(from, vhost.as_deref(), action.reverts()))
+                            .await,
                     );
                 }
                 Fact::Declarations(vhost) => {

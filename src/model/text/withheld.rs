@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-#[derive(Clone, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, Hash, serde::Deserialize)]
 pub struct Withheld<T>(pub T);
 
 impl<T> fmt::Debug for Withheld<T> {

@@ -28,6 +28,27 @@ impl Selection {
     }
 }
 
+/// Which queues and messages a purge or a delete takes, and where it saves them first.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Removal {
+    /// Only the messages that match.
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    pub filter: Option<String>,
+    /// Chooses the queues, if none is named.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pattern: Option<String>,
+    /// A new file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub save: Option<String>,
+    /// At most this many from the head of each queue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u64>,
+    /// Only these messages, if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<MessageDigest>,
+}
+
 /// How a service is stopped.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -1,6 +1,6 @@
 //! What an action acts on.
 
-use super::{Action, Arguments, RestartManner, Runbook};
+use super::{Action, Removal, RestartManner, Runbook};
 use rmqtop_model::cluster::upgrade_paths::KHEPRI_FLAG;
 use rmqtop_model::{
     HostName, LimitOwner, NodeName, PolicyName, QueueName, RunId, Shown, VhostName,
@@ -12,32 +12,13 @@ impl Action {
         Runbook::from(self).into()
     }
 
-    /// The target of the action.
+    /// The target of the action: by default, its argument `node`, `queue` or `user`, or else the cluster.
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "an action that names no single thing acts on the cluster"
+        reason = "most actions follow the default"
     )]
     pub fn acts_on(&self) -> ActsOn<'_> {
-        match self.base() {
-            Self::StopApp { node }
-            | Self::StartApp { node }
-            | Self::RestartApp { node }
-            | Self::StopNode { node, .. }
-            | Self::StartNode { node }
-            | Self::RestartNode { node }
-            | Self::Drain { node }
-            | Self::Revive { node }
-            | Self::AlarmRelief { node, .. }
-            | Self::Join { node, .. }
-            | Self::Rejoin { node, .. }
-            | Self::Leave { node }
-            | Self::Forget { node, .. }
-            | Self::NodeType { node, .. }
-            | Self::QuorumGrow { node }
-            | Self::QuorumShrink { node }
-            | Self::ReplicaRepair { node, .. }
-            | Self::ForgetOffline { node, .. }
-            | Self::Wipe { node } => ActsOn::Node(node),
+        match self {
             Self::RollingRestart { only, .. } => match only.as_slice() {
                 [one, rest @ ..] if rest.iter().all(|node| node == one) => ActsOn::Node(one),
                 _ => ActsOn::Cluster,
@@ -45,11 +26,12 @@ impl Action {
             Self::PolicySet { rule } => ActsOn::Policy(&rule.name),
             Self::PolicyClear { name, .. } => ActsOn::Policy(name),
             // Scripts confirm a search with the cluster's name.
-            Self::QueueLook { .. } if self.options().filter.is_some() => ActsOn::Cluster,
-            Self::MirrorSync { queue, .. }
-            | Self::QueueLook { queue, .. }
-            | Self::QueueExport { queue, .. }
-            | Self::QueueImport { to: queue, .. } => ActsOn::Queue(queue),
+            Self::QueueLook {
+                filter: Some(_), ..
+            } => ActsOn::Cluster,
+            Self::QueueImport { to, .. } => ActsOn::Queue(to),
+            Self::QueueDeclare(args) => ActsOn::Queue(&args.queue),
+            Self::QueueRedeclare(args) => ActsOn::Queue(&args.queue),
             Self::QueueReplay { queues, .. }
             | Self::QueueMove { queues, .. }
             | Self::QueuePurge { queues, .. }
@@ -58,37 +40,104 @@ impl Action {
                 [one] => ActsOn::Queue(one),
                 _ => ActsOn::Cluster,
             },
-            Self::ConnectionClose {
-                user: Some(user), ..
-            }
-            | Self::ConnectionLimit {
+            Self::ConnectionLimit {
                 owner: LimitOwner::User(user),
                 ..
             } => ActsOn::User(user),
+            Self::UserSet(args) => ActsOn::User(&args.user),
+            Self::PermissionSet(args) | Self::PermissionClear(args) => ActsOn::User(&args.user),
             Self::Service { host, .. } => ActsOn::Host(host),
-            Self::LbServer { server, .. } if server.raw().contains(',') => ActsOn::Cluster,
-            Self::LbServer { server, .. } => ActsOn::Server(server),
-            other => match other.arguments() {
-                Some(Arguments {
-                    queue: Some(queue), ..
-                }) => ActsOn::Queue(queue),
-                Some(Arguments {
-                    user: Some(user), ..
-                }) => ActsOn::User(user),
-                _ => other.object().map_or(ActsOn::Cluster, ActsOn::Object),
-            },
+            Self::LbServer { server, .. } if !server.raw().contains(',') => ActsOn::Server(server),
+            Self::VhostDelete { vhost } => ActsOn::Vhost(vhost),
+            Self::Tap(args) if let Some(queue) = &args.queue => ActsOn::Queue(queue),
+            _ => {
+                if let Some(node) = self.node_field() {
+                    ActsOn::Node(node)
+                } else if let Some(queue) = self.queue_field() {
+                    ActsOn::Queue(queue)
+                } else if let Some(user) = self.user_field() {
+                    ActsOn::User(user)
+                } else {
+                    self.exchange().map_or(ActsOn::Cluster, ActsOn::Exchange)
+                }
+            }
         }
     }
 
-    fn object(&self) -> Option<NamedObject<'_>> {
-        let arguments = self.arguments()?;
-        let (kind, name) = match &arguments.vhost {
-            Some(vhost) if matches!(self, Self::VhostDelete(_)) => {
-                ("virtual host", vhost.0.as_str())
-            }
-            _ => ("exchange", arguments.others.get("exchange")?.as_str()?),
+    /// The exchange that it names.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
+    pub(crate) fn exchange(&self) -> Option<&str> {
+        match self {
+            Self::Publish(args) => Some(&args.exchange),
+            Self::Tap(args) => args.exchange.as_deref(),
+            Self::Bind(args) | Self::Unbind(args) => Some(&args.exchange),
+            Self::ExchangeDeclare(args) => Some(&args.exchange),
+            Self::ExchangeDelete { exchange, .. } => Some(exchange),
+            _ => None,
+        }
+    }
+
+    /// What a purge or a delete takes.
+    pub fn removal(&self) -> Option<&Removal> {
+        let (Self::QueuePurge { removal, .. } | Self::QueueDelete { removal, .. }) = self else {
+            return None;
         };
-        Some(NamedObject { kind, name })
+        Some(removal)
+    }
+
+    /// The file in which a purge or a delete saves the messages first.
+    pub fn saves_to(&self) -> Option<&str> {
+        self.removal()?.save.as_deref()
+    }
+
+    /// The pattern that chooses the queues of a purge or a delete.
+    pub fn queue_pattern(&self) -> Option<&str> {
+        self.removal()?.pattern.as_deref()
+    }
+
+    /// The filter that chooses its messages.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "most actions take no messages"
+    )]
+    pub fn filter(&self) -> Option<&str> {
+        match self {
+            Self::QueueLook { filter, .. }
+            | Self::QueueMove { filter, .. }
+            | Self::QueueReplay { filter, .. } => filter.as_deref(),
+            Self::QueueExport { filter, .. } => filter.as_ref().map(Shown::raw),
+            _ => self.removal()?.filter.as_deref(),
+        }
+    }
+
+    /// Whether a message may get the name of its queue as its routing key.
+    pub(crate) fn rekeys(&self) -> bool {
+        matches!(
+            self,
+            Self::QueueMove { rekey: Some(_), .. }
+                | Self::QueueReplay { rekey: Some(_), .. }
+                | Self::QueueImport { rekey: Some(_), .. }
+        )
+    }
+
+    /// The earlier run whose migration or deletions it takes back.
+    pub fn reverts(&self) -> Option<&RunId> {
+        let (Self::QuorumMigrate { undo, .. } | Self::DefinitionsRestore { undo, .. }) = self
+        else {
+            return None;
+        };
+        undo.as_ref()
+    }
+
+    /// Whether a migration leaves out the queues that are not ready.
+    pub(crate) fn takes_only_ready(&self) -> bool {
+        matches!(
+            self,
+            Self::QuorumMigrate {
+                ready_only: Some(_),
+                ..
+            }
+        )
     }
 
     /// The queues whose messages it takes; none if a pattern chooses them.
@@ -97,7 +146,7 @@ impl Action {
         reason = "most actions take no messages"
     )]
     pub fn source_queues(&self) -> &[QueueName] {
-        match self.base() {
+        match self {
             Self::QueueLook { queue, .. } | Self::QueueExport { queue, .. } => {
                 std::slice::from_ref(queue)
             }
@@ -115,12 +164,12 @@ impl Action {
         reason = "most actions take no messages"
     )]
     pub fn takes_all(&self) -> bool {
-        match self.base() {
+        match self {
             Self::QueueMove { which, .. }
             | Self::QueueReplay { which, .. }
             | Self::QueueExport { which, .. } => which.limit == 0 && which.only.is_empty(),
-            Self::QueuePurge { .. } | Self::QueueDelete { .. } => {
-                self.options().limit.is_none() && self.options().only.is_empty()
+            Self::QueuePurge { removal, .. } | Self::QueueDelete { removal, .. } => {
+                removal.limit.is_none() && removal.only.is_empty()
             }
             _ => false,
         }
@@ -136,7 +185,7 @@ impl Action {
 
     /// Whether the operator vouches for what clients declare after a migration.
     pub(crate) fn vouches_for_clients(&self) -> bool {
-        matches!(self.base(), Self::QuorumMigrate { ready: Some(_), .. })
+        matches!(self, Self::QuorumMigrate { ready: Some(_), .. })
     }
 
     /// Whether it migrates the metadata store.
@@ -155,78 +204,55 @@ impl Action {
         )
     }
 
-    /// The virtual host that it names, which must exist.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
+    /// The virtual host that it names, which must exist: by default, its argument `vhost`.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "most actions follow the default"
+    )]
     pub fn vhost(&self) -> Option<&VhostName> {
-        match self.base() {
-            // Its journal knows the virtual host.
-            Self::QuorumMigrate { .. } if self.options().undo.is_some() => None,
-            Self::QueueLook { vhost, .. }
-            | Self::QueueExport { vhost, .. }
-            | Self::QueueImport { vhost, .. }
-            | Self::QueueReplay { vhost, .. }
-            | Self::QueueMove { vhost, .. }
-            | Self::QueuePurge { vhost, .. }
-            | Self::QueueDelete { vhost, .. }
-            | Self::PolicyClear { vhost, .. }
-            | Self::MirrorMajority { vhost, .. }
-            | Self::MirrorSync { vhost, .. }
-            | Self::VhostStart { vhost, .. }
-            | Self::LinkRestart { vhost, .. }
-            | Self::QuorumMigrate { vhost, .. }
-            | Self::ConnectionLimit {
+        match self {
+            // The journal of the migration knows the virtual host, and a restore may create it.
+            Self::QuorumMigrate { undo: Some(_), .. } | Self::DefinitionsRestore { .. } => None,
+            Self::ConnectionLimit {
                 owner: LimitOwner::Vhost(vhost),
                 ..
             } => Some(vhost),
             Self::PolicySet { rule } => Some(&rule.vhost),
-            Self::DefinitionsSave { vhost, .. }
-            | Self::QuorumAdvice { vhost, .. }
-            | Self::ReplicaRepair { vhost, .. } => vhost.as_ref(),
-            other => other.arguments()?.vhost.as_ref(),
+            Self::Publish(args) => Some(&args.vhost),
+            Self::Tap(args) => Some(&args.vhost),
+            Self::Bind(args) | Self::Unbind(args) => Some(&args.vhost),
+            Self::QueueDeclare(args) => Some(&args.vhost),
+            Self::QueueRedeclare(args) => Some(&args.vhost),
+            Self::ExchangeDeclare(args) => Some(&args.vhost),
+            Self::PermissionSet(args) | Self::PermissionClear(args) => Some(&args.vhost),
+            Self::RunUndo(args) => args.vhost.as_ref(),
+            _ => self.vhost_field(),
         }
     }
 
     /// The node acted on; `None` where it is something else.
     pub fn node(&self) -> Option<&NodeName> {
-        match self.acts_on() {
-            ActsOn::Node(node) => Some(node),
-            ActsOn::Host(_)
-            | ActsOn::Server(_)
-            | ActsOn::Policy(_)
-            | ActsOn::Queue(_)
-            | ActsOn::User(_)
-            | ActsOn::Object(_)
-            | ActsOn::Cluster => None,
-        }
+        let ActsOn::Node(node) = self.acts_on() else {
+            return None;
+        };
+        Some(node)
     }
 }
 
 /// The target of an action. The operator types its name to confirm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ActsOn<'a> {
-    /// One node.
     Node(&'a NodeName),
-    /// A host.
     Host(&'a HostName),
-    /// A server of load balancers.
+    /// A server of the load balancers.
     Server(&'a Shown),
-    /// A policy.
     Policy(&'a PolicyName),
-    /// A queue.
     Queue(&'a QueueName),
-    /// All connections of a user.
+    Exchange(&'a str),
+    Vhost(&'a VhostName),
     User(&'a Shown),
     /// The cluster, or several of its parts.
     Cluster,
-    /// An exchange or a virtual host.
-    Object(NamedObject<'a>),
-}
-
-/// A target of another kind; `ActsOn::named` describes it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NamedObject<'a> {
-    kind: &'static str,
-    name: &'a str,
 }
 
 impl<'a> ActsOn<'a> {
@@ -239,7 +265,8 @@ impl<'a> ActsOn<'a> {
             Self::Policy(policy) => Some(("policy", policy.0.as_str())),
             Self::Queue(queue) => Some(("queue", queue.0.as_str())),
             Self::User(user) => Some(("user", user.as_str())),
-            Self::Object(NamedObject { kind, name }) => Some((kind, name)),
+            Self::Exchange(exchange) => Some(("exchange", exchange)),
+            Self::Vhost(vhost) => Some(("virtual host", vhost.0.as_str())),
             Self::Cluster => None,
         }
     }

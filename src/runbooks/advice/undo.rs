@@ -5,6 +5,7 @@ mod opposite;
 
 pub(crate) use opposite::with_old_state;
 
+use crate::action::ActsOn;
 use crate::catalog::declared_bindings;
 use crate::prelude::*;
 use crate::steps::request::{Expected, Proof};
@@ -19,56 +20,48 @@ use serde::{Deserialize, Serialize};
 const MOST_EDITS: usize = 300;
 
 /// The arguments of `run-undo`. An operator gives the run, and its plan has the rest.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UndoArguments {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<RunId>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    vhost: Option<VhostName>,
+    pub(crate) vhost: Option<VhostName>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) edits: Vec<Edit>,
 }
 
 impl UndoArguments {
     pub fn from_action(action: &Action) -> Option<Self> {
-        matches!(action, Action::RunUndo(_))
-            .then(|| action.read().ok())
-            .flatten()
-    }
-
-    fn action(&self) -> Option<Action> {
-        serde_json::to_value(self)
-            .and_then(serde_json::from_value)
-            .ok()
-            .map(Action::RunUndo)
+        let Action::RunUndo(arguments) = action else {
+            return None;
+        };
+        Some(arguments.clone())
     }
 }
 
 /// The action with which an operator asks for the way back of a run.
 pub fn request(run: &RunId) -> Option<Action> {
-    UndoArguments {
+    Some(Action::RunUndo(UndoArguments {
         run: Some(run.clone()),
         ..UndoArguments::default()
-    }
-    .action()
+    }))
 }
 
 /// The way back of a plan that saves the definitions first.
-pub(crate) fn from_copy() -> Option<Action> {
-    UndoArguments::default().action()
+pub(crate) fn from_copy() -> Action {
+    Action::RunUndo(UndoArguments::default())
 }
 
 pub(crate) fn from_edits(vhost: &VhostName, edits: Vec<Edit>) -> Option<Action> {
     match edits.len() {
         0 => None,
-        1..=MOST_EDITS => UndoArguments {
+        1..=MOST_EDITS => Some(Action::RunUndo(UndoArguments {
             run: None,
             vhost: Some(vhost.clone()),
             edits,
-        }
-        .action(),
-        _ => from_copy(),
+        })),
+        _ => Some(from_copy()),
     }
 }
 
@@ -77,7 +70,7 @@ fn import_of_copy(purge: &Action) -> Option<Action> {
     let [queue] = purge.source_queues() else {
         return None;
     };
-    let file = purge.options().save.as_deref()?;
+    let file = purge.saves_to()?;
     Runbook::QueueImport.with([
         ("file", file),
         ("to", queue.0.raw()),
@@ -95,13 +88,27 @@ pub(crate) fn changed_since(action: &Action, what: &str) -> Refusal {
     }
 }
 
-/// The fields by which the runbooks for routes and access name their objects.
-#[derive(Default, Deserialize)]
-#[serde(default)]
+/// What a runbook for routes or access has named.
+#[derive(Default)]
 struct ObjectNames {
     exchange: Option<String>,
     queue: Option<QueueName>,
     user: Option<String>,
+}
+
+impl ObjectNames {
+    fn of(action: &Action) -> Self {
+        let mut names = Self {
+            exchange: action.exchange().map(str::to_owned),
+            ..Self::default()
+        };
+        if let ActsOn::User(user) = action.acts_on() {
+            names.user = Some(user.raw().to_owned());
+        } else if let Action::QueueDeclare(args) = action {
+            names.queue = Some(args.queue.clone());
+        }
+        names
+    }
 }
 
 #[derive(Debug)]
@@ -133,20 +140,12 @@ impl<'a> WayBack<'a> {
             Some(action) => match UndoArguments::from_action(action) {
                 None => Some(action.clone()),
                 Some(kept) if kept.edits.is_empty() => restore(),
-                Some(kept) => UndoArguments {
+                Some(kept) => Some(Action::RunUndo(UndoArguments {
                     run: Some(run.clone()),
                     ..kept
-                }
-                .action(),
+                })),
             },
-            None if done
-                .action
-                .undoes()
-                .or(done.action.options().undo.as_ref())
-                .is_some() =>
-            {
-                None
-            }
+            None if done.action.undoes().or(done.action.reverts()).is_some() => None,
             None => match Runbook::from(&done.action) {
                 own @ (Runbook::LbDeploy | Runbook::VipDeploy) => own.with([("undo", id.as_str())]),
                 Runbook::QuorumMigrate => {
@@ -200,7 +199,7 @@ impl<'a> WayBack<'a> {
     pub fn guards(&self) -> Vec<Question> {
         let overwrites = self.done.undo.is_some()
             && !matches!(
-                self.action.base(),
+                self.action,
                 Action::RunUndo(_) | Action::DefinitionsRestore { .. } | Action::Bind(_)
             );
         // A bridge, or a pause of the clients, is gone when its run ends.
@@ -217,7 +216,7 @@ impl<'a> WayBack<'a> {
         let added_user = self
             .names()
             .user
-            .filter(|_| matches!(self.action, Action::UserDelete(_)));
+            .filter(|_| matches!(self.action, Action::UserDelete { .. }));
         let no_permissions = added_user.map(|user| Proof {
             goal: format!("{} has no permissions", Shown::new(&user)),
             path: path(["users", &user, "permissions"]),
@@ -230,7 +229,7 @@ impl<'a> WayBack<'a> {
     }
 
     fn names(&self) -> ObjectNames {
-        self.done.action.read().unwrap_or_default()
+        ObjectNames::of(&self.done.action)
     }
 
     /// Refuses if somebody has changed, or built on, what the run made.
@@ -263,7 +262,7 @@ impl<'a> WayBack<'a> {
     fn additions(&self, model: &Model) -> Option<Vec<String>> {
         let vhost = self.action.vhost()?;
         let report = model.vhost_report(vhost)?;
-        if matches!(self.action, Action::VhostDelete(_)) {
+        if matches!(self.action, Action::VhostDelete { .. }) {
             let queues = report
                 .queues
                 .iter()
@@ -292,7 +291,7 @@ impl<'a> WayBack<'a> {
         } = self.names();
         let deletes = matches!(
             self.action,
-            Action::ExchangeDelete(_) | Action::QueueDelete { .. }
+            Action::ExchangeDelete { .. } | Action::QueueDelete { .. }
         );
         let created = exchange
             .map(Bound::Exchange)
@@ -341,10 +340,10 @@ impl<'a> WayBack<'a> {
             ));
         }
         let has_deleted = matches!(
-            self.done.action.base(),
-            Action::QueueDelete { .. } | Action::VhostDelete(_)
+            self.done.action,
+            Action::QueueDelete { .. } | Action::VhostDelete { .. }
         );
-        if has_deleted && self.done.action.options().save.is_some() {
+        if has_deleted && self.done.action.saves_to().is_some() {
             draft.effects.push(Effect::change(
                 "the queues come back empty; queue-import brings back the saved messages",
             ));
@@ -352,18 +351,18 @@ impl<'a> WayBack<'a> {
             draft.effects.push(Effect::change(
                 "the queues come back empty: their messages cannot come back",
             ));
-        } else if self.done.action.vhost().is_some() && self.done.action.options().save.is_none() {
+        } else if self.done.action.vhost().is_some() && self.done.action.saves_to().is_none() {
             draft.effects.push(Effect::change(
                 "any message that was lost since cannot come back",
             ));
         }
-        let sets_expiry = matches!(self.done.action.base(), Action::PolicySet { rule } if rule.definition.keys().contains_key("expires"));
+        let sets_expiry = matches!(&self.done.action, Action::PolicySet { rule } if rule.definition.keys().contains_key("expires"));
         draft.effects.extend(sets_expiry.then(|| {
             Effect::change(
                 "queues that have expired under the policy stay gone, with their bindings",
             )
         }));
-        let has_disconnected = matches!(self.done.action, Action::UserDelete(_));
+        let has_disconnected = matches!(self.done.action, Action::UserDelete { .. });
         draft.effects.extend(has_disconnected.then(|| {
             Effect::change(
                 "the exclusive and auto-delete queues that went with its connections stay gone",
@@ -379,8 +378,8 @@ impl<'a> WayBack<'a> {
 
 /// Leaves of the definitions from before a run only what it deleted.
 pub fn keep_deleted(saved: &mut Definitions, done: &Plan) {
-    let ObjectNames { exchange, user, .. } = done.action.read().unwrap_or_default();
-    if let (Action::UserDelete(_), Some(user)) = (&done.action, user) {
+    let ObjectNames { exchange, user, .. } = ObjectNames::of(&done.action);
+    if let (Action::UserDelete { .. }, Some(user)) = (&done.action, user) {
         return saved.objects.retain(|object| {
             object.text(if object.id.part == DefinitionsPart::Users {
                 "name"
@@ -393,7 +392,7 @@ pub fn keep_deleted(saved: &mut Definitions, done: &Plan) {
     saved
         .objects
         .retain(|object| vhost.is_some() && object.id.vhost() == vhost);
-    if matches!(done.action, Action::VhostDelete(_)) {
+    if matches!(done.action, Action::VhostDelete { .. }) {
         return;
     }
     let queues = done

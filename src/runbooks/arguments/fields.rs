@@ -1,20 +1,9 @@
-//! The answers of a runbook whose action is `Name(Arguments)`: how its planner reads them, how other code makes such an
-//! action, and which answers stay out of every journal.
+//! From answers to an action and back, for advice and for forms.
 
 use super::{Answers, Arg};
 use crate::action::{Action, Runbook};
-use crate::advice::refusal::Refusal;
-use crate::conditions::checks::Checks;
-use rmqtop_model::messages::pairs;
-use rmqtop_model::{Keys, PairError, VhostName};
-use serde_json::{Map, Value};
 
 impl Arg {
-    /// Whether its answer may be a secret: a password, or a part of a message.
-    pub(crate) fn is_withheld(&self) -> bool {
-        ["body", "header", "property"].contains(&self.key) || self.is_password()
-    }
-
     /// Only a form asks for it, because a command line can be read by others.
     pub fn is_password(&self) -> bool {
         self.key == "password"
@@ -22,46 +11,6 @@ impl Arg {
 
     pub fn takes_pairs(&self) -> bool {
         ["K=V", "QUEUE[=KEY]"].contains(&self.value)
-    }
-}
-
-/// The fields of an action, also those that are withheld.
-#[expect(missing_debug_implementations, reason = "it may hold a secret")]
-pub struct Fields(Map<String, Value>);
-
-impl Fields {
-    pub fn of(action: &Action) -> Self {
-        let mut fields: Map<String, Value> =
-            serde_json::from_value(action.fields()).unwrap_or_default();
-        fields.extend(
-            action
-                .arguments()
-                .into_iter()
-                .flat_map(|it| it.withheld.0.clone()),
-        );
-        Self(fields)
-    }
-
-    pub fn get(&self, key: &str) -> Option<&str> {
-        self.0.get(key)?.as_str()
-    }
-
-    /// Empty if it was not given.
-    pub(crate) fn text(&self, key: &str) -> &str {
-        self.get(key).unwrap_or_default()
-    }
-
-    pub(crate) fn all(&self, key: &str) -> impl Iterator<Item = &str> {
-        let list = self.0.get(key).and_then(Value::as_array);
-        list.into_iter().flatten().filter_map(Value::as_str)
-    }
-
-    pub(crate) fn pairs(&self, key: &str) -> Result<Keys, PairError> {
-        pairs::parse(self.all(key))
-    }
-
-    pub(crate) fn vhost(&self) -> VhostName {
-        VhostName::new(self.text("vhost"))
     }
 }
 
@@ -83,24 +32,20 @@ impl Runbook {
 }
 
 impl Action {
-    /// Its arguments as the planner's own struct.
-    pub(crate) fn read<T: serde::de::DeserializeOwned>(&self) -> Result<T, Refusal> {
-        serde_json::from_value(Fields::of(self).0.into())
-            .map_err(|error| Checks::new(self).refused(error.to_string()))
-    }
-
     /// The file on this machine that has its body or its password.
     pub fn input_file(&self) -> Option<String> {
-        let fields = Fields::of(self);
-        fields
-            .get("body_file")
-            .or(fields.get("password_file"))
-            .map(str::to_owned)
+        if let Self::Publish(args) = self {
+            args.body_file.clone()
+        } else if let Self::UserSet(args) = self {
+            args.password_file.clone()
+        } else {
+            None
+        }
     }
 
     /// Whether its input file holds a password.
     pub fn reads_password(&self) -> bool {
-        Fields::of(self).get("password_file").is_some()
+        matches!(self, Self::UserSet(args) if args.password_file.is_some())
     }
 
     /// The answers with which a form makes this action.

@@ -18,7 +18,7 @@ use rmqtop_model::definitions::policy::{DEFAULT_VHOST, can_be_addressed, given_n
 use rmqtop_model::{ApplyTo, Definition, PolicyName, PolicyRule, Subject, Support};
 use strum::IntoEnumIterator;
 
-pub(crate) static SET: CatalogEntry = RunbookSpec {
+pub(crate) static SET: RunbookSpec = RunbookSpec {
     name: "policy-set",
     known_as: &["set_policy"],
     group: Group::Policies,
@@ -95,21 +95,21 @@ pub(crate) static SET: CatalogEntry = RunbookSpec {
     }),
     harm: |_| Harm::None,
     foretells: typing::foretells,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Links),
+            Ask::Queues,
+            Ask::Of(SourceKind::OperatorPolicies),
+            Ask::Messages,
+        ],
+        follow_ups: messages::follow_ups,
+        tags: &[POLICYMAKER],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Links),
-        Ask::Queues,
-        Ask::Of(SourceKind::OperatorPolicies),
-        Ask::Messages,
-    ],
-    follow_ups: messages::follow_ups,
-    tags: &[POLICYMAKER],
-    ..API_ONLY
-});
+};
 
-pub(crate) static CLEAR: CatalogEntry = RunbookSpec {
+pub(crate) static CLEAR: RunbookSpec = RunbookSpec {
     name: "policy-clear",
     known_as: &["clear_policy"],
     group: Group::Policies,
@@ -117,18 +117,18 @@ pub(crate) static CLEAR: CatalogEntry = RunbookSpec {
     details: "It is refused if the policy that takes over would drop messages.",
     args: &[NAME, VHOST_OF_CHOICE, ACCEPT_LOSS],
     harm: |_| Harm::None,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Links),
+            Ask::Queues,
+            Ask::Of(SourceKind::OperatorPolicies),
+        ],
+        follow_ups: messages::follow_ups,
+        tags: &[POLICYMAKER],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Links),
-        Ask::Queues,
-        Ask::Of(SourceKind::OperatorPolicies),
-    ],
-    follow_ups: messages::follow_ups,
-    tags: &[POLICYMAKER],
-    ..API_ONLY
-});
+};
 
 /// The policy.
 const NAME: Arg = Arg {

@@ -139,7 +139,8 @@ pub(super) struct VhostSite<'a> {
 impl<'a> VhostSite<'a> {
     /// `names` go into the path of a request.
     pub(super) fn of(target: Target<'a>, names: &[&str]) -> Result<Self, Refusal> {
-        let (vhost, model) = (Fields::of(target.action).vhost(), target.model);
+        let model = target.model;
+        let vhost = target.action.vhost().cloned().unwrap_or_default();
         let mut checks = changing(target, names.iter().copied().chain([vhost.0.raw()]))?;
         checks.verdict()?;
         let topology = topology::of_vhost(model, &vhost, [], target.now);
@@ -193,8 +194,8 @@ impl<'a> VhostSite<'a> {
     }
 
     /// The arguments of a declaration or a binding. Names and keys are text, even if they look like numbers.
-    pub(super) fn arguments(&mut self) -> Result<Keys, Refusal> {
-        let typed = Fields::of(self.target.action).pairs("argument");
+    pub(super) fn arguments(&mut self, typed: &[String]) -> Result<Keys, Refusal> {
+        let typed = pairs::parse(typed.iter().map(String::as_str));
         let mut all = typed.map_err(|error| self.checks.refused(format!("--argument: {error}")))?;
         for (name, value) in all
             .iter_mut()

@@ -119,7 +119,7 @@ pub fn only_vhost(action: &Action) -> Option<&VhostName> {
 
 /// The only virtual host whose queues a plan of `action` lists. A name that is not found is looked for in all.
 pub fn listed_vhost(action: &Action) -> Option<&VhostName> {
-    only_vhost(action).filter(|_| reads_queues(action) || action.options().pattern.is_some())
+    only_vhost(action).filter(|_| reads_queues(action) || action.queue_pattern().is_some())
 }
 
 /// Whether a regular source bears on `action`. Nothing inside one virtual host stops a member or steers clients.

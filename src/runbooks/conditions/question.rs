@@ -24,7 +24,7 @@ use super::judge::{
 use super::judgement::{self, Judgement, unknown};
 use crate::effects::boot::PolicyCensus;
 use crate::effects::named_losses::NamedLosses;
-use crate::steps::request::ReadBack;
+use crate::steps::request::Proof;
 use crate::steps::verification::links::{self, LinkId};
 use crate::steps::verification::{self, StreamCensus, regressions};
 use jiff::Timestamp;
@@ -443,7 +443,7 @@ questions! { model, now;
         ("the management API answers")
         about [], needs MANAGEMENT, model.views(now).next().map(|(host, _)| judgement::yes(format!("{host} answers"))).ok_or("no member answers")?;
     /// The proof of any request.
-    ReadBack as read_back { #[serde(flatten)] object: ReadBack }
+    ReadBack as read_back { #[serde(flatten)] object: Proof }
         ("{}", object.goal()) into [object.subject()]
         about [], needs ALONE, object.judge(model, now)?;
     QueuesForgotten as queues_forgotten { #[serde(flatten)] former: Forgotten }

@@ -6,7 +6,7 @@ use super::checks::{Check, MAY_ADMINISTER, MAY_CHANGE_POLICIES, MAY_MONITOR, MAY
 use super::facts::Fact;
 use crate::action::{Action, Runbook};
 use crate::plan::target::Asked;
-use crate::spec::{Ask, RunbookSpec};
+use crate::spec::Ask;
 use rmqtop_commands::broker::api::{ADMINISTRATORS, POLICYMAKERS, WATCHERS};
 use rmqtop_model::text::words::and;
 use rmqtop_model::{Permission, Subject};
@@ -17,7 +17,7 @@ pub struct Requirements {
     /// The queries that its plan needs beyond regular polling.
     pub(crate) asks: &'static [Ask],
     /// The subjects that its plan looks up one by one.
-    pub(crate) looks_into: fn(&Action) -> Vec<Subject>,
+    pub looks_into: fn(&Action) -> Vec<Subject>,
     /// The facts that only the first answers call for. It is asked until it names nothing new.
     pub(crate) follow_ups: fn(Asked<'_>) -> Vec<Fact>,
     /// The API user needs each of these.
@@ -92,22 +92,9 @@ pub(crate) const fn on_hosts(tools: &'static [Tool]) -> Requirements {
     }
 }
 
-/// A runbook in the catalog.
-#[derive(Debug)]
-pub(crate) struct CatalogEntry {
-    pub(crate) spec: RunbookSpec,
-    pub(crate) requirements: Requirements,
-}
-
-impl RunbookSpec {
-    /// The entry of this runbook. The spec's own `asks` and `looks_into` mirror the statement.
-    pub(crate) const fn requires(self, requirements: Requirements) -> CatalogEntry {
-        let spec = Self {
-            asks: requirements.asks,
-            looks_into: requirements.looks_into,
-            ..self
-        };
-        CatalogEntry { spec, requirements }
+impl Runbook {
+    pub fn requirements(self) -> &'static Requirements {
+        &self.spec().requires
     }
 }
 

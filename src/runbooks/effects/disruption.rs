@@ -68,7 +68,7 @@ impl Plan {
     pub fn deleted_vhost(&self) -> Option<&VhostName> {
         self.action
             .vhost()
-            .filter(|_| matches!(self.action, Action::VhostDelete(_)))
+            .filter(|_| matches!(self.action, Action::VhostDelete { .. }))
     }
 }
 

@@ -47,7 +47,7 @@ impl Draft {
     /// Saves the definitions first, so that `definitions-restore` can bring back what the plan removes.
     pub(crate) fn restorable(self, node: &NodeName) -> Self {
         self.copying(vec![node.clone()])
-            .undone_with(undo::from_copy())
+            .undone_with(Some(undo::from_copy()))
     }
 
     /// Sets the measurements to take while the plan runs.

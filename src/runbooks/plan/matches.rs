@@ -2,7 +2,7 @@
 //! resume, for whether the filter still means what was confirmed.
 
 use super::{Plan, Step};
-use crate::action::{Action, Options};
+use crate::action::Action;
 use rmqtop_commands::{MessageCall, MessageScan};
 use rmqtop_model::{FilterError, Start};
 
@@ -28,17 +28,12 @@ impl Plan {
     /// The look that shows what its filter would remove from its first queue. Marked messages have been seen.
     pub fn look_at_matches(&self) -> Option<Action> {
         let (scan, filter) = self.searches().next()?;
-        (scan.outlet.removes() && scan.taken.only.is_empty()).then(|| {
-            Action::QueueLook {
-                vhost: scan.taken.vhost.clone(),
-                queue: scan.taken.from.clone(),
-                limit: scan.taken.count.min(MOST_SHOWN),
-                from: Start::Last,
-            }
-            .with(Options {
-                filter: Some(filter.to_owned()),
-                ..Options::default()
-            })
+        (scan.outlet.removes() && scan.taken.only.is_empty()).then(|| Action::QueueLook {
+            vhost: scan.taken.vhost.clone(),
+            queue: scan.taken.from.clone(),
+            limit: scan.taken.count.min(MOST_SHOWN),
+            from: Start::Last,
+            filter: Some(filter.to_owned()),
         })
     }
 

@@ -17,7 +17,7 @@ impl RunRecord {
         if self.outcome != Some(RunOutcome::Done) || plan.is_advice() {
             return None;
         }
-        if let Action::DefinitionsSave { output, .. } = plan.action.base() {
+        if let Action::DefinitionsSave { output, .. } = &plan.action {
             let place = output
                 .as_ref()
                 .map_or_else(|| "the state directory".to_owned(), ToString::to_string);
@@ -64,7 +64,7 @@ impl RunRecord {
         reason = "the proofs of the others say it"
     )]
     fn cluster_result(&self) -> Option<String> {
-        let action = self.plan.action.base();
+        let action = &self.plan.action;
         let services = || self.hosts(|change| matches!(change, Change::Service { .. }));
         let all = || self.hosts(|_| true);
         Some(match action {
@@ -134,7 +134,7 @@ impl RunRecord {
 )]
 fn member_result(action: &Action) -> Option<String> {
     let node = action.node()?;
-    Some(match action.base() {
+    Some(match action {
         Action::StopApp { .. } => format!("stopped the app of {node}"),
         Action::StartApp { .. } => format!("started the app of {node}"),
         Action::RestartApp { .. } => format!("restarted the app of {node}"),

@@ -204,7 +204,7 @@ impl RunRecord {
         let left = MessageMove::reported_left(last);
         match planned.message_call()? {
             // It would count the letters that it cannot replay among those that are left.
-            _ if matches!(self.plan.action.base(), Action::QueueReplay { .. }) => Some(
+            _ if matches!(self.plan.action, Action::QueueReplay { .. }) => Some(
                 "next: remove that cause; a new replay takes the messages that are in the queue then",
             ),
             MessageCall::Import(_) if left.is_none() => {

@@ -2,10 +2,10 @@
 //! Planners use it; CONTRIBUTING.md has an example.
 
 use crate::prelude::*;
-use rmqtop_commands::{ApiAddress, ApiCall, PlannedRequest, Request};
+use rmqtop_commands::{ApiAddress, ApiCall, Request};
 use rmqtop_model::ObjectQuery;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// A request with its proof. It is not sent if the proof holds already.
@@ -16,13 +16,11 @@ pub(crate) struct RequestStep {
     pub(crate) deadline: Duration,
     pub(crate) request: Request,
     pub(crate) proof: Proof,
-    /// The call and the question that a released runbook had. The step's JSON keeps their fields.
-    pub(crate) replaces: Option<(ApiCall, Question)>,
 }
 
 /// What a page of the management API shows once a request has worked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Proof {
+pub struct Proof {
     /// The same as a statement, for people.
     pub(crate) goal: String,
     /// An object, or a list of them, after `/api/`.
@@ -42,44 +40,22 @@ pub(crate) enum Expected {
     Unset(String),
 }
 
-/// A proof in a plan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReadBack {
-    #[serde(flatten)]
-    proof: Proof,
-    /// The fields that its runbook has always printed here. Only scripts read them.
-    #[serde(flatten)]
-    released: Map<String, Value>,
-}
-
 impl RequestStep {
     /// Sends it to the API of `target`.
     pub(crate) fn at(self, target: Target<'_>) -> Step {
-        let (released_call, released_question) = self.replaces.unzip();
-        let call = ApiCall::Request(PlannedRequest {
-            request: self.request,
-            released: json_fields(released_call),
-        });
+        let call = ApiCall::Request(self.request);
         let at = ApiAddress::of(&target.model.inventory.api, target.host);
-        let mut released = json_fields(released_question);
-        released.remove("probe");
         target
             .step(&self.id, self.title, self.deadline)
             .sends(Change::Api { call, at })
             .only_if(target.takes_requests())
-            .proved_by([Question::read_back(ReadBack {
-                proof: self.proof,
-                released,
-            })])
+            .proved_by([self.proof.question()])
     }
 }
 
 impl Proof {
     pub(crate) fn question(self) -> Question {
-        Question::read_back(ReadBack {
-            proof: self,
-            released: Map::new(),
-        })
+        Question::read_back(self)
     }
 }
 
@@ -121,19 +97,13 @@ pub(crate) fn looked_up<'m>(
         .unwrap_or_default())
 }
 
-fn json_fields(released: impl Serialize) -> Map<String, Value> {
-    serde_json::to_value(released)
-        .and_then(serde_json::from_value)
-        .unwrap_or_default()
-}
-
-impl ReadBack {
+impl Proof {
     pub(crate) fn goal(&self) -> &str {
-        &self.proof.goal
+        &self.goal
     }
 
     fn fields(&self) -> Vec<String> {
-        match &self.proof.expected {
+        match &self.expected {
             Expected::Present(fields) | Expected::Absent(fields) => {
                 fields.keys().cloned().collect()
             }
@@ -142,7 +112,7 @@ impl ReadBack {
     }
 
     pub(crate) fn subject(&self) -> Subject {
-        let (path, fields) = (self.proof.path.clone(), self.fields());
+        let (path, fields) = (self.path.clone(), self.fields());
         Subject::Object(ObjectQuery {
             path,
             fields,
@@ -152,7 +122,7 @@ impl ReadBack {
 
     pub(crate) fn judge(&self, model: &Model, now: Moment) -> Result<Judgement, String> {
         let reading = model.objects.of(&self.subject());
-        let reading = reading.ok_or_else(|| format!("{} was not read", self.proof.path))?;
+        let reading = reading.ok_or_else(|| format!("{} was not read", self.path))?;
         Ok(self.compare(reading.known(SourceKind::Object, now)?.rows.as_deref()))
     }
 
@@ -161,7 +131,7 @@ impl ReadBack {
             goal,
             path,
             expected,
-        } = &self.proof;
+        } = self;
         let listed = rows.unwrap_or_default();
         let has = |fields: &BTreeMap<String, Value>| {
             listed.iter().any(|row| row.iter().eq(fields.values()))
@@ -191,10 +161,10 @@ impl ReadBack {
 
 #[cfg(test)]
 mod tests {
-    use super::{Expected, Proof, ReadBack};
+    use super::{Expected, Proof};
     use crate::plan::Verdict;
     use rstest::rstest;
-    use serde_json::{Map, Value, json};
+    use serde_json::{Value, json};
 
     #[rstest]
     #[case(json!({ "present": { "/a": 1, "/b": {} } }), json!([[1, { "x": 1 }], [1, {}]]), true)]
@@ -220,16 +190,13 @@ mod tests {
             path: "things".to_owned(),
             expected,
         };
-        let object = ReadBack {
-            proof,
-            released: Map::new(),
-        };
+
         let rows: Option<Vec<Vec<Value>>> = serde_json::from_value(rows).unwrap();
         let verdict = if holds {
             Verdict::Passed
         } else {
             Verdict::Failed
         };
-        assert_eq!(object.compare(rows.as_deref()).verdict, verdict);
+        assert_eq!(proof.compare(rows.as_deref()).verdict, verdict);
     }
 }

@@ -5,7 +5,7 @@ mod canary;
 
 use canary::CanaryPart;
 use jiff::Timestamp;
-use rmqtop_diagnosis::FindingJson;
+use rmqtop_diagnosis::FindingReport;
 use rmqtop_forecast::Redundancy;
 use rmqtop_forecast::outage::redundancy;
 use rmqtop_model::{
@@ -37,7 +37,7 @@ pub struct StatusReport {
     /// The state of each source.
     pub sources: Vec<SourcePart>,
     /// The findings, worst first.
-    pub findings: Vec<FindingJson>,
+    pub findings: Vec<FindingReport>,
 }
 
 /// The cluster as a whole.
@@ -153,7 +153,7 @@ pub struct SourcePart {
 
 impl StatusReport {
     /// Builds the report from the model as of `now`.
-    pub fn new(model: &Model, findings: Vec<FindingJson>, now: Moment) -> Self {
+    pub fn new(model: &Model, findings: Vec<FindingReport>, now: Moment) -> Self {
         let nodes = model.nodes(now);
         Self {
             schema: 1,

@@ -1,10 +1,10 @@
-//! One request that changes something, as data. Planners make it, and `remote` sends it. The released variants of
+//! One request that changes something, as data. Planners make it, and `remote` sends it. The other variants of
 //! `ApiCall` are translated into it here.
 
 use super::{ADMINISTRATORS, ApiCall, Method, POLICYMAKERS, encoded};
 use rmqtop_model::{LimitOwner, NodeName, Shown, VhostName, Withheld};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// A request to the management API. It stands in plans and journals, so it must hold no secret.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -66,15 +66,6 @@ pub enum Disrupts {
     },
 }
 
-/// A request in a plan.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct PlannedRequest {
-    pub request: Request,
-    /// The fields that its runbook has always printed here. Only scripts read them.
-    #[serde(flatten)]
-    pub released: Map<String, Value>,
-}
-
 /// A path whose segments may be any names.
 pub fn path<const N: usize>(segments: [&str; N]) -> String {
     segments.map(encoded).join("/")
@@ -128,14 +119,11 @@ impl Request {
 impl ApiCall {
     /// A policy is always sent with all four keys, because a missing one would fall back to its default. The body of
     /// an import is read when it is sent.
-    #[expect(
-        clippy::too_many_lines,
-        reason = "a table of the released calls, which gains no row"
-    )]
+    #[expect(clippy::too_many_lines, reason = "a table")]
     pub fn request(&self) -> Request {
         use Method::{Post, Put};
         match self {
-            Self::Request(planned) => planned.request.clone(),
+            Self::Request(request) => request.clone(),
             Self::SetPolicy { rule } => {
                 let body = json!({
                     "pattern": rule.pattern.raw(),

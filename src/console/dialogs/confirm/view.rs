@@ -74,7 +74,7 @@ pub(crate) fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Co
 }
 
 fn only_copies(action: &Action) -> bool {
-    matches!(action.base(), Action::QueueExport { remove: None, .. })
+    matches!(action, Action::QueueExport { remove: None, .. })
 }
 
 /// The words and the colour of the frame.

@@ -234,7 +234,7 @@ impl Form {
 
 /// What the policy of a complete form takes from the queues that are previewed.
 pub(super) fn exposure(action: Option<&Action>, model: &Model, now: Moment) -> Exposure {
-    let Some(Action::PolicySet { rule }) = action.map(Action::base) else {
+    let Some(Action::PolicySet { rule }) = action else {
         return Exposure::default();
     };
     Safeguards::new(model, &rule.vhost, previewed(model).0, now).after_setting(rule)

@@ -68,12 +68,7 @@ pub(super) fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
         (Glyph::Warning, Role::Warn, "waiting for the VIP to settle")
     } else if let Some(growing) = &growing {
         (Glyph::Info, Role::Warn, growing.as_str())
-    } else if scene
-        .app
-        .typed_findings
-        .iter()
-        .any(Finding::is_live_symptom)
-    {
+    } else if scene.app.findings.iter().any(Finding::is_live_symptom) {
         (Glyph::Info, Role::Info, "no warning, but see below")
     } else {
         (Glyph::Well, Role::Ok, calm.as_str())

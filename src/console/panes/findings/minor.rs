@@ -18,7 +18,7 @@ impl FindingsSheet<'_> {
         scene: &Scene<'_>,
         number: usize,
     ) -> Option<Vec<Vec<Span<'static>>>> {
-        let is_minor = |(place, finding): &(usize, &std::borrow::Cow<'_, Finding>)| {
+        let is_minor = |(place, finding): &(usize, &&Finding)| {
             Some(*place) != self.selected
                 && !findings::follows_change(finding)
                 && finding

@@ -263,7 +263,7 @@ fn consumers(line: &Line, scene: &Scene<'_>) -> Vec<Span<'static>> {
 fn culprit<'a>(queue: &Subject, scene: &Scene<'a>) -> Option<&'a ApplicationName> {
     let finding = scene
         .app
-        .typed_findings
+        .findings
         .iter()
         .find(|finding| finding.subject == *queue)?;
     finding.also_about.iter().find_map(|thing| {

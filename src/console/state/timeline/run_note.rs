@@ -5,7 +5,7 @@ use rmqtop_model::Shown;
 use rmqtop_runbooks::{Action, Runbook};
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct RunNote {
+pub struct RunNote {
     /// Its command line.
     pub(super) words: String,
     runbook: String,
@@ -15,9 +15,9 @@ pub(crate) struct RunNote {
 
 impl RunNote {
     pub(crate) fn from_action(action: &Action) -> Self {
-        let policy = if let Action::PolicySet { rule } = action.base() {
+        let policy = if let Action::PolicySet { rule } = action {
             Some(&rule.name)
-        } else if let Action::PolicyClear { name, .. } = action.base() {
+        } else if let Action::PolicyClear { name, .. } = action {
             Some(name)
         } else {
             None

@@ -1,7 +1,7 @@
 //! What the timeline lists, and with which cause.
 
 use super::{Changes, Event, RunNote, TimelineEntry};
-use rmqtop_diagnosis::{Change, Finding, FindingJson, PolicyKind, Rule, Severity, VipState};
+use rmqtop_diagnosis::{Change, Finding, PolicyKind, Rule, Severity, VipState};
 use rmqtop_model::{HostName, Inventory, Model, Moment, Subject, VhostName, VipVerdict};
 use std::time::Duration;
 
@@ -10,9 +10,8 @@ fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
     let model = Model::new(Inventory::default());
     let mut changes = Changes::default();
     for (millis, severity) in seen {
-        let finding =
-            |severity| Finding::new(Rule::N1, severity, Subject::Clients, "it is down").release();
-        let found: Vec<FindingJson> = severity.map(finding).into_iter().collect();
+        let finding = |severity| Finding::new(Rule::N1, severity, Subject::Clients, "it is down");
+        let found: Vec<Finding> = severity.map(finding).into_iter().collect();
         let now = Moment::ORIGIN.later(Duration::from_millis(*millis));
         changes.look(&model, &found, None, now);
     }
@@ -74,8 +73,12 @@ fn timeline_lists_a_findings_start_escalation_and_end() {
 fn a_fault_that_another_rule_takes_over_has_not_cleared() {
     let (model, mut changes) = (Model::new(Inventory::default()), Changes::default());
     for (seconds, rule) in [(0, Rule::D16), (60, Rule::N3)] {
-        let found =
-            [Finding::new(rule, Severity::Critical, Subject::Clients, "a partition").release()];
+        let found = [Finding::new(
+            rule,
+            Severity::Critical,
+            Subject::Clients,
+            "a partition",
+        )];
         changes.look(
             &model,
             &found,

@@ -385,7 +385,7 @@ fn in_an_outage_the_menu_opens_on_the_remedy(
         cluster.fails(2, SourceKind::Management, third);
     }
     let mut stage = Stage::on(&cluster);
-    assert_eq!(stage.app.findings[0].id, "N5");
+    assert_eq!(stage.app.findings[0].id(), "N5");
     stage.press(keys);
     let Some(Modal::Actions(menu)) = stage.app.modals.last() else {
         panic!("no menu");

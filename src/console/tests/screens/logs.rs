@@ -1,7 +1,6 @@
 //! The logs pane: all hosts in one list, which follows new entries only when scrolled to the end.
 
 use rmqtop_console::{Effect, Role};
-use rmqtop_diagnosis::findings;
 use rmqtop_model::{
     FailureKind, Level, LogEntry, LogPage, Observation, Payload, Program, Shown, SourceId,
     SourceKind,
@@ -236,7 +235,7 @@ fn l_on_a_queue_shows_the_entries_that_name_it() {
 fn logs_that_were_out_of_reach_are_no_fault_once_ssh_works_again() {
     let mut scene = scene();
     let is_fault = |scene: &Scene| {
-        let found = findings::all(&scene.model, scene.now);
+        let found = rmqtop_testkit::reported(&scene.model, scene.now);
         found
             .iter()
             .any(|it| it.title.contains("logs of rabbit-node1"))

@@ -5,6 +5,7 @@ use crate::screens::healthy;
 use crate::{policies, queues};
 use rmqtop_console::{Availability, Effect, Msg};
 use rmqtop_model::{Death, Looked, Message, QueueName, VhostName};
+use rmqtop_runbooks::Removal;
 use rmqtop_runbooks::{Action, Consent, Plan, ReplayInto, RunNews, Selection};
 use rmqtop_testkit::plans::{answered, asked, plan, run_events};
 use rmqtop_testkit::stage::{Stage, shows};
@@ -152,6 +153,8 @@ fn messages_are_cleared_once_a_run_changes_their_queue(#[case] queue: &str, #[ca
         queues: vec![QueueName::new(queue)],
         into: ReplayInto::Exchange,
         which: Selection::first(3),
+        filter: None,
+        rekey: None,
     };
     let plan = Plan { action, ..plan() };
     let (ticket, answer) = (asked(&effects).ticket, Ok(plan.clone()));
@@ -174,6 +177,7 @@ fn a_purged_queue_is_no_longer_marked() {
     let action = Action::QueuePurge {
         vhost: VhostName::new("/"),
         queues: vec![QueueName::new("mail")],
+        removal: Removal::default(),
     };
     let plan = Plan { action, ..plan() };
     let (ticket, answer) = (asked(&effects).ticket, Ok(plan));

@@ -143,5 +143,11 @@ fn new_hosts_lead_with_bootstrap_unless_a_node_holds_something() {
     stage.press("a");
     shows(&stage.text(80, 24), &[&["▌", "bootstrap"]]);
     stage.shows(scene.sees(2, alone(2, 3)));
-    assert!(stage.app.findings.iter().all(|finding| finding.id != "N15"));
+    assert!(
+        stage
+            .app
+            .findings
+            .iter()
+            .all(|finding| finding.id() != "N15")
+    );
 }

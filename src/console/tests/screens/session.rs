@@ -2,31 +2,24 @@
 //! else is scripted.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
-use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, StreamExt, stream};
+use futures_util::{StreamExt, stream};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
-use rmqtop_commands::Confirmation;
 use rmqtop_console::panes::panes;
 use rmqtop_console::{
-    App, Backend, Begun, Charset, ClusterLine, ColorDepth, Leaving, Offered, Runtime, SavedAs,
-    Setup, Signals, Theme, Views,
+    App, Backend, Charset, ColorDepth, Effect, Leaving, Msg, Planned, Recheck, Reply, Runtime,
+    Setup, Signals, Theme,
 };
-use rmqtop_history::{ChartSeries, Chronicle, SampleQuery};
-use rmqtop_model::{
-    CopyFolder, HostName, Mode, Model, Observation, Pace, Payload, RunId, SourceFailure, SourceId,
-    SourceKind, Subject, clock,
-};
-use rmqtop_runbooks::{
-    Action, Attestation, News, Order, Plan, PlanOffer, RunNews, RunRecord, StoredRun,
-};
+use rmqtop_model::{Mode, Observation, Payload, SourceId, SourceKind, clock};
+use rmqtop_runbooks::{RunNews, RunRecord};
 use rmqtop_testkit::cluster::host;
 use rmqtop_testkit::plans::{offer, plan, run_events};
 use rmqtop_testkit::scene::{Scene, Vip, addresses};
 use rmqtop_testkit::stage;
+use std::future::ready;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
 /// The calls made to the backend, in order.
 type Log = Arc<Mutex<Vec<String>>>;
@@ -47,104 +40,52 @@ impl Scripted {
 }
 
 impl Backend for Scripted {
-    fn glance(&mut self, _cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>> {
-        Box::pin(std::future::pending())
-    }
-
-    fn start(&mut self) {
-        self.note("start");
-    }
-    fn poll_now(&mut self) {
-        self.note("poll");
-    }
-    fn set_pace(&mut self, pace: Pace) {
-        self.note(format!("pace {pace:?}"));
-    }
-    fn look_at(&mut self, kinds: &[SourceKind]) {
-        self.note(format!("look at {kinds:?}"));
-    }
-    fn look_into(&mut self, thing: Option<&Subject>) {
-        self.note(format!("look into {thing:?}"));
-    }
-    fn poll_members(&mut self) {}
-    fn offer(&mut self, action: Action, _attested: Attestation) -> Offered {
-        self.note(format!("survey {action}"));
-        std::future::ready(Ok(offer(plan()))).boxed()
-    }
-    fn recheck(&mut self, confirmed: Arc<PlanOffer>) -> Offered {
-        self.offer(
-            confirmed.proposal.plan.action.clone(),
-            Attestation::default(),
-        )
-    }
-    fn history(&mut self) -> BoxFuture<'static, Chronicle> {
-        std::future::pending().boxed()
-    }
-    fn samples(
-        &mut self,
-        _query: SampleQuery,
-    ) -> BoxFuture<'static, Result<ChartSeries, SourceFailure>> {
-        std::future::pending().boxed()
-    }
-    fn pending(&self) -> Vec<SourceKind> {
-        Vec::new()
-    }
-    fn copy_folder(&mut self, _model: &Model) -> BoxFuture<'static, Option<CopyFolder>> {
-        std::future::ready(None).boxed()
-    }
-    fn follow_hosts(
-        &mut self,
-        _hosts: watch::Receiver<Vec<HostName>>,
-    ) -> mpsc::Receiver<Vec<StoredRun>> {
-        mpsc::channel(1).1
-    }
-    fn follow_procedures(&mut self) -> mpsc::UnboundedReceiver<News> {
-        mpsc::unbounded_channel().1
-    }
-    fn order_procedure(&mut self, _order: Order) {}
-    fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun {
-        self.note(format!("execute {} {:?}", plan.action, confirmation.typed));
-        let ran = self.ran.clone();
-        let news = self.news.clone().unwrap();
-        tokio::spawn(async move {
-            for event in run_events(12) {
-                news.send(RunNews::Event(Box::new(event))).await.unwrap();
+    #[expect(clippy::wildcard_enum_match_arm, reason = "any other effect is noted")]
+    fn perform(&mut self, effect: Effect, _app: &App) -> Reply {
+        let planned = |ticket| Planned {
+            ticket,
+            answer: Box::new(Ok(offer(plan()))),
+        };
+        match effect {
+            Effect::Start => {
+                self.note("start");
+                let (tell, mut news) = mpsc::channel(32);
+                self.news = Some(tell);
+                let news = stream::poll_fn(move |context| news.poll_recv(context));
+                Reply::Later(news.map(Msg::Runs).boxed())
             }
-            ran.send(()).await.unwrap();
-        });
-        Ok(Box::new(RunRecord::fold(&run_events(1)).unwrap()))
-    }
-    fn follow(&mut self) -> mpsc::Receiver<RunNews> {
-        self.note("follow");
-        let (tell, news) = mpsc::channel(32);
-        self.news = Some(tell);
-        news
-    }
-    fn offer_rest(&mut self, run: RunId) -> Offered {
-        self.note(format!("review {run}"));
-        std::future::pending().boxed()
-    }
-    fn resume_run(&mut self, record: RunRecord, confirmation: Confirmation) -> Begun {
-        self.note(format!("resume {} {:?}", record.run, confirmation.typed));
-        Ok(Box::new(record))
-    }
-    fn abandon(&mut self, record: RunRecord) -> BoxFuture<'static, Result<(), String>> {
-        self.note(format!("abandon {}", record.run));
-        std::future::ready(Ok(())).boxed()
-    }
-    fn copy(&mut self, text: &str) {
-        self.note(format!("copy {text}"));
-    }
-    fn save(&mut self, _app: &App, form: SavedAs) -> Result<String, String> {
-        self.note(format!("save {form:?}"));
-        Err("no room".to_owned())
-    }
-    fn keep(&mut self, _views: &Views) -> Result<(), String> {
-        self.note("keep");
-        Ok(())
-    }
-    fn stop_run(&mut self, run: &RunId) {
-        self.note(format!("stop {run}"));
+            Effect::Plan { ticket, action, .. } => {
+                self.note(format!("survey {action}"));
+                Reply::later(ready(Msg::Planned(planned(ticket))))
+            }
+            Effect::Recheck(Recheck { ticket, offer }) => {
+                self.note(format!("survey {}", offer.proposal.plan.action));
+                Reply::later(ready(Msg::Rechecked(planned(ticket))))
+            }
+            Effect::Execute { plan, confirmation } => {
+                self.note(format!("execute {} {:?}", plan.action, confirmation.typed));
+                let ran = self.ran.clone();
+                let news = self.news.clone().unwrap();
+                tokio::spawn(async move {
+                    for event in run_events(12) {
+                        news.send(RunNews::Event(Box::new(event))).await.unwrap();
+                    }
+                    ran.send(()).await.unwrap();
+                });
+                let record = RunRecord::fold(&run_events(1)).unwrap();
+                Reply::now(Msg::Begun(Ok(Box::new(record))))
+            }
+            Effect::PollMembers
+            | Effect::ListAwaited
+            | Effect::FindCopyFolder
+            | Effect::AskForRuns(_)
+            | Effect::Samples(_)
+            | Effect::Procedure(_) => Reply::None,
+            other => {
+                self.note(format!("{other:?}"));
+                Reply::None
+            }
+        }
     }
 }
 
@@ -249,11 +190,10 @@ async fn an_operator_restarts_a_node_and_leaves() {
         log,
         [
             "start",
-            "follow",
             "survey restart-app rabbit@rabbit-node3",
             "survey restart-app rabbit@rabbit-node3",
             "execute restart-app rabbit@rabbit-node3 [\"rabbit@rabbit-node3\"]",
-            "poll"
+            "PollNow"
         ]
     );
 }

@@ -4,7 +4,6 @@
 use crate::queues::many;
 use rmqtop_console::panes::panes;
 use rmqtop_console::{App, Effect, SavedAs, Setup};
-use rmqtop_diagnosis::findings;
 use rmqtop_model::queues::depths::RARELY;
 use rmqtop_model::{
     Mode, Payload, QueueFacts, QueueFigures, QueueName, QueuePage, QueueRow, Shown, SourceKind,
@@ -70,7 +69,7 @@ fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
     page.rows[0].facts_mut().state = Some(Shown::new("crashed"));
     scene.sees(0, Payload::Queues(page)).passes(RARELY);
     assert!(scene.model.all_queues(scene.now).is_ok());
-    let found = findings::all(&scene.model, scene.now);
+    let found = rmqtop_testkit::reported(&scene.model, scene.now);
     let crashed = found.iter().find(|it| it.id == "Q1").unwrap();
     assert!(
         format!("{crashed:?}").contains("the queues were listed 4m"),

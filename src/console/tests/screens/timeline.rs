@@ -4,7 +4,6 @@ use crate::policies::article;
 use crate::queues;
 use crate::screens::{app_stopped, healthy, held_twice, nobody_holds};
 use rmqtop_console::{Changes, Event, Msg};
-use rmqtop_diagnosis::findings;
 use rmqtop_model::{Check, Daemon, FailureKind, Payload, SourceKind, Subject, UnitState};
 use rmqtop_runbooks::{RunOutcome, Writer};
 use rmqtop_testkit::cluster::Cluster;
@@ -114,7 +113,7 @@ fn leaders_move_because_of_the_member_that_they_leave() {
             page.rows[0].facts_mut().leader = leader.map(|it| scene.model.members()[it].clone());
             (page.total, page.exist) = (Some(1), Some(1));
             scene.sees(0, Payload::Queues(page));
-            let findings = findings::all(&scene.model, scene.now);
+            let findings = rmqtop_diagnosis::findings::all(&scene.model, scene.now);
             changes.look(&scene.model, &findings, None, scene.now);
         }
         let mut entries = changes.entries();
@@ -131,7 +130,7 @@ fn leaders_move_because_of_the_member_that_they_leave() {
 #[test]
 fn a_leader_move_gets_a_cause_that_is_seen_a_moment_later() {
     let (mut scene, mut changes) = (app_stopped(), Changes::default());
-    let findings = findings::all(&scene.model, scene.now);
+    let findings = rmqtop_diagnosis::findings::all(&scene.model, scene.now);
     for (leader, known) in [(2, &[][..]), (0, &[]), (0, &findings)] {
         let mut page = queues::with_ready(&[("paid", 1)]);
         page.rows[0].facts_mut().leader = Some(scene.model.members()[leader].clone());

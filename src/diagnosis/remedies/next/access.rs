@@ -2,7 +2,7 @@
 //! what does the same by hand. `next` applies it to every finding; checks use it for a runbook inside a sentence.
 
 use crate::causes::cause::NextStep;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::remedy::Remedy;
 use rmqtop_model::{Model, NodeName, ServiceNames};
 use rmqtop_runbooks::Runbook;

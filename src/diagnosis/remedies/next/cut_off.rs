@@ -3,7 +3,7 @@
 
 use super::{access, names};
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::remedy::Remedy;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{Found, Met, Model, Moment, NodeState, NodeView, Rmqtop, SourceKind};

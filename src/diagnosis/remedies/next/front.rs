@@ -2,7 +2,7 @@
 
 use super::{borrowed, is_of_member, on_cluster};
 use crate::causes::cause::{Evidence, NextStep};
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::remedy::Remedy;
 use crate::rules::Rule;
 use rmqtop_model::text::words::and;

@@ -4,7 +4,7 @@
 use super::{cut_off, on_cluster, on_member};
 use crate::causes::cause::NextStep;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use rmqtop_model::{Model, Moment, NodeState, NodeView, Rmqtop, ServiceNames};
 use rmqtop_runbooks::{Advice, Runbook, advice};

@@ -2,7 +2,7 @@
 //! their hosts files. `cut_off` and partitions name these before they blame a firewall.
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use rmqtop_model::text::words::{and, some};
 use rmqtop_model::{

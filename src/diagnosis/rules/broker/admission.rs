@@ -7,7 +7,7 @@ pub(crate) mod out_of_descriptors;
 pub(crate) mod unread;
 
 use super::vhost;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::rules::{Rule, certificate};
 use rmqtop_model::{IntoTree, KnownServer, Model, Moment, NodeName, Rmqtop, Subject};
 use rmqtop_runbooks::{Runbook, Suggestion};

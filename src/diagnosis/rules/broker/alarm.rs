@@ -5,7 +5,7 @@ mod filling;
 mod onset;
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::format::bytes;

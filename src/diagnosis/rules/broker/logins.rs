@@ -1,6 +1,6 @@
 //! Owns S10 as the counters show it: the brokers refuse many logins. Their logs say more, where they can be read.
 
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::format::age;

@@ -8,7 +8,7 @@ mod remedy;
 mod waits;
 mod words;
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};

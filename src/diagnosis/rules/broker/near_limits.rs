@@ -3,7 +3,7 @@
 
 use super::rising_memory;
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check, holder};
 use rmqtop_model::text::format::{age, bytes};

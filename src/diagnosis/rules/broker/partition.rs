@@ -3,7 +3,7 @@
 //! other.
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::and;

@@ -2,7 +2,7 @@
 //! hosts' clocks differ). Also N11: rmqtop is not tested with this release.
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::hosts::machine::CLOCK_SLACK;

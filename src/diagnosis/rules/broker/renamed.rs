@@ -1,7 +1,7 @@
 //! N13: a node with another name runs on a member's host.
 
 use super::admission;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};

@@ -1,6 +1,6 @@
 //! N12: a member has just started. Nothing else shows a crash that systemd has already mended.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::format::age;

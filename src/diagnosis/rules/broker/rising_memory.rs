@@ -4,7 +4,7 @@
 use super::hogs;
 use crate::causes::cause::Cause;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use rmqtop_model::metrics::flow::STEP;
 use rmqtop_model::text::format::{age, bytes};

@@ -4,7 +4,7 @@
 use super::hogs;
 use crate::causes::cause::Cause;
 use crate::causes::stall;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::queues::depths::FEW;

@@ -1,7 +1,7 @@
 //! Owns D15: a member runs, but reports no statistics although other members do.
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::and;

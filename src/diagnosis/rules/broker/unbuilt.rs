@@ -1,6 +1,6 @@
 //! N15: the hosts are new, and no cluster has been built on them. Every other finding then follows from that.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::count;

@@ -2,7 +2,7 @@
 
 use super::admission;
 use crate::causes::cause::{Cause, Why};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::remedies::remedy::Remedy;

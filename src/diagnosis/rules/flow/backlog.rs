@@ -2,7 +2,7 @@
 
 use super::drain;
 use crate::findings::accepted::capped;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::format::bytes;

@@ -1,7 +1,7 @@
 //! Clients that misuse the broker: D23 (a connection runs out of channels) and D24 (connections churn).
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::clients::identity::addresses;

@@ -1,7 +1,7 @@
 //! S12: what rmqtop cannot say about the flow of messages; and what a calm summary leaves out.
 
 use crate::findings::claims::Claim;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
 use crate::rules::symptoms::queue_label;

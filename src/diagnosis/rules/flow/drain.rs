@@ -8,7 +8,7 @@ pub(crate) use remedy::{needs_permission, on_queue};
 use super::clients;
 use crate::findings::accepted::capped;
 use crate::findings::claims::Claim;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::symptoms::queue_label;
 use crate::rules::{Rule, applications, define_check};

@@ -2,7 +2,7 @@
 
 use crate::causes::cause::Cause;
 use crate::findings::accepted::capped;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::model::freshness_limit;

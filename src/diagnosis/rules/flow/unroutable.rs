@@ -2,7 +2,7 @@
 
 use super::clients::{describe, whereabouts};
 use crate::causes::cause::Cause;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_forecast::routing::route_trace;

@@ -6,7 +6,7 @@ pub(crate) mod door;
 
 use super::{server, vip};
 use crate::causes::cause::{Cause, Evidence, NextStep};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::service_runbook;
 use crate::remedies::remedy::Remedy;

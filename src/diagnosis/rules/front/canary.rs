@@ -9,7 +9,7 @@ pub(crate) mod trip;
 
 use super::balancer;
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{self, Check, Severity};
 use crate::rules::broker::vhost;
 use crate::rules::{Rule, certificate, define_check};

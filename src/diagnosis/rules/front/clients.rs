@@ -1,7 +1,7 @@
 //! Owns how clients reach the members: D13 (a member that was down has hardly any clients, because
 //! they reconnected elsewhere and stayed there) and D14 (some clients bypass the load balancers).
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::clients::identity;

@@ -1,7 +1,7 @@
 //! Owns S4: a declared member runs, but a load balancer sends it no clients because it has no
 //! server for it. Not reported if a line of the statistics could not be read.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::and;

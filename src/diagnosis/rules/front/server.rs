@@ -11,7 +11,7 @@ pub(crate) use ways::{shut, way_in};
 
 use super::balancer;
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::broker::admission;
 use crate::rules::{Rule, define_check};

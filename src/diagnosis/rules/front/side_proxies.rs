@@ -3,7 +3,7 @@
 //! left to the findings about AMQP.
 
 use super::server::UNNOTICED;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
 use crate::rules::broker::admission;

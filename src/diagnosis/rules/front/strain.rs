@@ -1,7 +1,7 @@
 //! Trouble at a load balancer that still serves: H4 (a server flaps), H5 (it is nearly full) and H6 (its
 //! error counters rise).
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::restart::recent_start;
 use crate::rules::{Rule, define_check};

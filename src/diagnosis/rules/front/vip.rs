@@ -6,7 +6,7 @@ mod causes;
 pub(crate) use causes::chain;
 
 use super::balancer::door;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::broker::member::frozen;

@@ -1,7 +1,7 @@
 //! Owns D17: keepalived advertises a priority that its file does not give it.
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next::service_runbook;
 use crate::rules::{Rule, define_check};

@@ -4,7 +4,7 @@
 
 use super::damage;
 use crate::findings::accepted::capped;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::remedies::remedy::Remedy;

@@ -2,7 +2,7 @@
 //! (damaged replicas that those two do not show).
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{may_run, on_member};
 use crate::remedies::remedy::Remedy;

@@ -1,7 +1,7 @@
 //! Owns Q20: a migration has begun and not ended. Its marker and its holding queues show that to every machine.
 
 use crate::causes::cause::NextStep;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::{Rule, define_check};

@@ -3,7 +3,7 @@
 //! Q23 (it counts on a node that is no member) and Q24 (it has no record of some streams).
 
 use crate::causes::cause::NextStep;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};

@@ -2,7 +2,7 @@
 //! Q18 (no copy survives).
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next::on_cluster;
 use crate::remedies::remedy::Remedy;

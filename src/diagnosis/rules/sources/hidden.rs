@@ -1,7 +1,7 @@
 //! Owns S13: the user has only its own virtual hosts, as at a hosted provider. This is the one place that
 //! says what is hidden; the other checks stay silent about it.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::and;

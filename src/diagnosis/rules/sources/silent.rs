@@ -3,7 +3,7 @@
 //! configuration is not reported.
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{self, Check, Severity, accepted};
 use crate::rules::broker::member::frozen;
 use crate::rules::broker::{renamed, slow};

@@ -1,7 +1,7 @@
 //! Owns S5: part of an answer could not be parsed. Its content is unknown, so no other check draws
 //! conclusions from what is missing.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::{Model, Moment, SourceKind, Subject, UnreadLine};

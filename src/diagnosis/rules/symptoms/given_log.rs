@@ -3,7 +3,7 @@
 use super::repeats;
 use crate::causes::cause::{Cause, NextStep, Proof};
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::client_remedy;
 use crate::rules::Rule;
 use crate::rules::broker::admission::denials;

@@ -5,7 +5,7 @@ use super::{queue_label, seconds};
 use crate::causes::cause::Cause;
 use crate::findings::accepted::capped;
 use crate::findings::claims::Claim;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::flow::clients::{describe, whereabouts};
 use crate::rules::{Rule, define_check};

@@ -3,7 +3,7 @@
 
 use super::stopped::{Episode, episodes};
 use crate::causes::cause::Cause;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{on_cluster, on_member};
 use crate::rules::{Rule, define_check};

@@ -1,6 +1,6 @@
 //! F8: most clients lose their connections at once. Their number stays the same, so only the brokers' counters show it.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::returning::{OFTEN, how_often, last_run};
 use crate::rules::{Rule, define_check};

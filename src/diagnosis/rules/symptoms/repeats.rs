@@ -3,7 +3,7 @@
 
 use super::{given_log, log_hints, seconds};
 use crate::causes::cause::Cause;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::broker::admission::{self, denials};
 use crate::rules::{Rule, applications, define_check};

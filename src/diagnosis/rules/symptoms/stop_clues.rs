@@ -7,7 +7,7 @@ use crate::causes::cause::{Cause, Proof};
 use crate::causes::footprints::{self, SAMPLE_LAG};
 use crate::causes::just_before;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::client_remedy;
 use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::text::words::count;

@@ -5,7 +5,7 @@ mod wording;
 use super::stop_clues;
 use crate::causes::cause::Cause;
 use crate::findings::claims::Claim;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
 use crate::rules::flow::clients::describe;

@@ -4,7 +4,7 @@
 use super::{queue_label, seconds};
 use crate::causes::cause::{Cause, NextStep};
 use crate::findings::accepted::capped;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
 use crate::rules::flow::{clients, drain};

@@ -3,7 +3,7 @@
 use super::beyond;
 use crate::findings::Severity;
 use crate::findings::accepted::capped;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use rmqtop_model::text::format::age;
 use rmqtop_model::text::words::count;
 use rmqtop_model::{

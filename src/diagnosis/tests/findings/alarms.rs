@@ -2,7 +2,7 @@
 
 use crate::drain::{BLOCKED, ids};
 use crate::{VERSION, found, healthy};
-use rmqtop_diagnosis::FindingJson;
+use rmqtop_diagnosis::FindingReport;
 use rmqtop_model::{NodeStats, Payload, QueueFigures, QueueType};
 use rmqtop_testkit::cluster::Cluster;
 use rmqtop_testkit::samples::{ABSENT, HUNG, Past, Phase, WELL, flow};
@@ -10,7 +10,7 @@ use rmqtop_testkit::scene::{Scene, view};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-fn alarmed(raise: fn(&mut NodeStats), report: &Value) -> Vec<FindingJson> {
+fn alarmed(raise: fn(&mut NodeStats), report: &Value) -> Vec<FindingReport> {
     found(&alarmed_scene(raise, report))
 }
 

@@ -1,7 +1,7 @@
 //! HAProxy's reported statuses are interpreted, and unreadable ones lead to no conclusions.
 
 use crate::{VERSION, found, healthy, ids, is};
-use rmqtop_diagnosis::{FindingJson, Severity};
+use rmqtop_diagnosis::{FindingReport, Severity};
 use rmqtop_model::{
     Access, Backend, BalancerReport, BalancerState, CanaryReport, FailureKind, Frontend, HostName,
     Observation, Payload, ServerRole, ServerRow, ServerStatus, ServiceReport, Shown, SourceFailure,
@@ -43,7 +43,7 @@ pub(crate) fn both(cluster: &mut Scene, report: &BalancerReport) {
     }
 }
 
-pub(crate) fn finding(cluster: &Scene, id: &str, subject: &str) -> FindingJson {
+pub(crate) fn finding(cluster: &Scene, id: &str, subject: &str) -> FindingReport {
     let all = found(cluster);
     let one = all
         .iter()

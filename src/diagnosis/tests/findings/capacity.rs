@@ -24,7 +24,7 @@ fn reports_a_member_that_is_running_out_of_file_descriptors(
         told.collect::<Vec<_>>(),
         Vec::from_iter(severity.map(|it| ("N7", it)))
     );
-    let about = |it: &FindingJson| it.title.starts_with("rabbit@rabbit-node2 uses ");
+    let about = |it: &FindingReport| it.title.starts_with("rabbit@rabbit-node2 uses ");
     assert!(found.iter().all(about), "{found:?}");
 }
 
@@ -77,7 +77,7 @@ fn forecast(
     values: impl IntoIterator<Item = u64>,
     step: u64,
     set: fn(&mut NodeStats, u64),
-) -> Vec<FindingJson> {
+) -> Vec<FindingReport> {
     let mut cluster = Scene::unseen();
     for value in values {
         cluster.passes(Duration::from_secs(step));

@@ -30,7 +30,7 @@ fn both_down(stopped_ms: Option<u64>, checks: usize) -> Scene {
 #[test]
 fn keepalived_stopping_after_haproxy_is_one_fault() {
     let found = found(&both_down(Some(106_000), 1));
-    let roots: Vec<&FindingJson> = found.iter().filter(|it| it.counts()).collect();
+    let roots: Vec<&FindingReport> = found.iter().filter(|it| it.counts()).collect();
     assert_eq!(roots.len(), 1, "{found:#?}");
     assert_eq!(roots[0].id, "H1");
     assert_eq!(roots[0].consequences, ["V1"]);
@@ -86,7 +86,7 @@ fn a_holder_without_servers_offers_to_move_the_vip(
         entry.unwrap().backend = Some(name.to_owned());
     }
     cluster.sees(1, Payload::Haproxy(report));
-    let is_it = |it: &FindingJson| it.id == "D4" && it.subject.name() == "rabbit-node1";
+    let is_it = |it: &FindingReport| it.id == "D4" && it.subject.name() == "rabbit-node1";
     let none = found(&cluster).into_iter().find(is_it).unwrap();
     assert_eq!(none.command().as_deref(), command);
 }

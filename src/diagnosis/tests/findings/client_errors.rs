@@ -22,7 +22,7 @@ fn selected(log: &str) -> String {
     String::from_utf8(output.unwrap().stdout).unwrap()
 }
 
-fn findings_at(log: &str, now: Timestamp) -> Vec<FindingJson> {
+fn findings_at(log: &str, now: Timestamp) -> Vec<FindingReport> {
     found(&having_read(log, now))
 }
 
@@ -56,14 +56,14 @@ pub(crate) fn errors(name: &str, why: &str, ages: &[i64]) -> String {
     entries.collect::<Vec<_>>().concat()
 }
 
-fn warnings(log: &str) -> Vec<FindingJson> {
+fn warnings(log: &str) -> Vec<FindingReport> {
     let mut all = findings_at(log, NOW);
     all.retain(|finding| finding.severity > Severity::Info);
     all
 }
 
 /// The findings just after the last entry with these words.
-fn findings_after(log: &str, words: &str) -> Vec<FindingJson> {
+fn findings_after(log: &str, words: &str) -> Vec<FindingReport> {
     let (before, after) = log.split_at(log.rfind(words).unwrap());
     let time: Timestamp = before
         .lines()

@@ -4,7 +4,7 @@ use super::*;
 use crate::servers;
 use rmqtop_diagnosis::findings::needs::due;
 use rmqtop_diagnosis::what_if::{named, what_if};
-use rmqtop_diagnosis::{Change, Differences, Effect, findings};
+use rmqtop_diagnosis::{Change, Differences, Effect};
 use rmqtop_model::{Accepted, ConnectionPage, ConnectionRow, Ends, Thresholds};
 use rstest::rstest;
 use std::time::Duration;
@@ -139,7 +139,7 @@ fn what_if_accepts_only_things_that_exist() {
 }
 
 /// Clients are served, but no host could take over the VIP.
-fn without_standby(until: Option<&str>, subject: Option<&str>) -> Vec<FindingJson> {
+fn without_standby(until: Option<&str>, subject: Option<&str>) -> Vec<FindingReport> {
     let mut scene = healthy();
     scene.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
     scene.model.inventory.accepted.push(Accepted {
@@ -165,7 +165,7 @@ fn an_accepted_finding_does_not_count(
     let found = without_standby(until, subject);
     let finding = found.iter().find(|finding| finding.id == "V1").unwrap();
     assert_eq!(finding.accepted.is_some(), is_accepted);
-    let worst = findings::worst(&found);
+    let worst = worst(&found);
     assert_eq!(worst, (!is_accepted).then_some(Severity::Warning));
     let is_expired = finding
         .evidence
@@ -185,7 +185,7 @@ fn a_critical_finding_is_never_accepted() {
         until: None,
     });
     let found = found(&scene);
-    assert_eq!(findings::worst(&found), Some(Severity::Critical));
+    assert_eq!(worst(&found), Some(Severity::Critical));
     let last = found[0].evidence.last().unwrap();
     assert_eq!(
         last,
@@ -242,7 +242,7 @@ fn clients_that_bypass_the_load_balancers_are_counted(
     let found = found(&scene);
     let direct = (direct > 0).then(|| format!("{direct} clients are bypassing the load balancers"));
     assert_eq!(found.first().map(|finding| finding.title.clone()), direct);
-    assert_eq!(findings::worst(&found), direct.map(|_| Severity::Info));
+    assert_eq!(worst(&found), direct.map(|_| Severity::Info));
 }
 
 /// Lists these connections, of `exist` in all.
@@ -266,12 +266,20 @@ fn a_bypass_is_cleared_only_by_a_list_without_it(
 ) {
     let (mut scene, mut differences) = (healthy(), Differences::default());
     lists(&mut scene, vec![from("192.168.0.77:40000", "cron")], 1);
-    differences.look(&scene.model, &found(&scene), scene.now);
+    differences.look(
+        &scene.model,
+        &rmqtop_diagnosis::findings::all(&scene.model, scene.now),
+        scene.now,
+    );
     scene.passes(Duration::from_secs(seconds));
     if is_listed {
         lists(&mut scene, Vec::new(), 0);
     }
-    let changes = differences.look(&scene.model, &found(&scene), scene.now);
+    let changes = differences.look(
+        &scene.model,
+        &rmqtop_diagnosis::findings::all(&scene.model, scene.now),
+        scene.now,
+    );
     let words: Vec<String> = changes.iter().map(Change::words).collect();
     let expected = format!("{end}: 1 client is bypassing the load balancers");
     assert!(words.contains(&expected), "{words:#?}");

@@ -2,7 +2,7 @@
 
 use crate::client_errors::{NOW, errors, having_read};
 use crate::{found, healthy};
-use rmqtop_diagnosis::{FindingJson, Severity};
+use rmqtop_diagnosis::{FindingReport, Severity};
 use rmqtop_model::{FailureKind, Payload, QueueFigures, QueueType, SourceKind};
 use rmqtop_testkit::cluster::Cluster;
 use rmqtop_testkit::samples::{ABSENT, HUNG, Past, Phase, WELL, flow};
@@ -51,17 +51,17 @@ pub(crate) const BLOCKED: Phase = Phase {
     ..ABSENT
 };
 
-fn sees(scene: &mut Scene, queues: &[Value]) -> Vec<FindingJson> {
+fn sees(scene: &mut Scene, queues: &[Value]) -> Vec<FindingReport> {
     scene.sees(0, flow(&json!({ "queues": queues })));
     let all = found(scene).into_iter();
     all.filter(|finding| finding.id.starts_with('Q')).collect()
 }
 
-fn checked(past: &Past) -> Vec<FindingJson> {
+fn checked(past: &Past) -> Vec<FindingReport> {
     sees(&mut healthy(), &[past.queue("orders")])
 }
 
-pub(crate) fn ids(findings: &[FindingJson]) -> Vec<&str> {
+pub(crate) fn ids(findings: &[FindingReport]) -> Vec<&str> {
     findings.iter().map(|finding| finding.id.as_str()).collect()
 }
 

@@ -1,13 +1,12 @@
 //! What a run in progress explains, and what it does not.
 
 use super::*;
-use rmqtop_diagnosis::findings;
 use rmqtop_model::{HaproxyName, ServerStatus};
 use rmqtop_testkit::cluster::{Cluster, Life};
 
 fn counting(cluster: &Scene) -> Vec<String> {
     let all = found(cluster).into_iter();
-    all.filter(FindingJson::counts).map(|it| it.id).collect()
+    all.filter(FindingReport::counts).map(|it| it.id).collect()
 }
 
 #[test]
@@ -26,7 +25,7 @@ fn a_member_that_a_run_stops_raises_no_alert_but_stays_visible() {
         all.len() == 3 && all.iter().all(|it| it.expected),
         "{all:#?}"
     );
-    assert_eq!(findings::worst(&all), None);
+    assert_eq!(worst(&all), None);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! What a handshake through the VIP shows if no host reports who holds it.
 
 use crate::pair::{Pair, VIP, name};
-use rmqtop_diagnosis::{Severity, findings};
+use rmqtop_diagnosis::Severity;
 use rmqtop_model::{
     BalancerReport, CanaryReport, FailureKind, HostName, Model, Moment, Observation, Payload,
     SourceFailure, SourceId, SourceKind,
@@ -28,7 +28,7 @@ fn a_vip_that_serves_clients_is_not_lost() {
     let pair = Pair::well().held_by(&[]);
     let (mut model, now) = pair.model();
     shaken(&mut model, now, Ok(()));
-    let found = findings::all(&model, now);
+    let found = rmqtop_testkit::reported(&model, now);
     let vip = found
         .iter()
         .find(|finding| finding.subject.name() == VIP)
@@ -53,7 +53,7 @@ fn a_handshake_from_before_the_vip_was_lost_does_not_count() {
         took: Duration::ZERO,
         outcome,
     });
-    let found = findings::all(&model, lost.later(Duration::from_secs(1)));
+    let found = rmqtop_testkit::reported(&model, lost.later(Duration::from_secs(1)));
     let vip = found
         .iter()
         .find(|finding| finding.subject.name() == VIP)
@@ -81,7 +81,7 @@ fn the_handshake_through_the_vip_decides_the_severity(
     };
     model.apply(answers);
     shaken(&mut model, now, met);
-    let found = findings::all(&model, now);
+    let found = rmqtop_testkit::reported(&model, now);
     let vip = found
         .iter()
         .find(|finding| finding.subject.name() == VIP)

@@ -1,7 +1,6 @@
 //! Who holds the VIP: no host, two hosts, the wrong one, or a host that cannot be queried.
 
 use super::*;
-use rmqtop_diagnosis::findings;
 
 #[test]
 fn dead_holder_yields_no_standby_but_never_no_holder() {
@@ -113,7 +112,7 @@ fn a_holder_without_haproxy_is_a_consequence_of_haproxy_being_down() {
     let mut failed = services(0);
     failed.haproxy = Some(UnitState::Failed);
     cluster.sees(0, Payload::Services(failed));
-    let all = findings::all(&cluster.model, cluster.now);
+    let all = rmqtop_testkit::reported(&cluster.model, cluster.now);
     let v2 = all.iter().find(|finding| finding.id == "V2").unwrap();
     assert_eq!(v2.consequence_of.as_ref().unwrap().id, "H1", "{all:#?}");
 }

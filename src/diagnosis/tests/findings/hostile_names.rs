@@ -1,7 +1,6 @@
 //! A name is text: one that holds words of rmqtop's advice changes nothing but itself.
 
 use super::*;
-use rmqtop_diagnosis::findings;
 use rmqtop_model::QueueType;
 use rmqtop_testkit::cluster::Cluster;
 use rstest::rstest;
@@ -42,7 +41,7 @@ fn a_name_changes_no_finding(
 ) {
     let json = |name| {
         let scene = scene(name);
-        let all = findings::all(&scene.model, scene.now);
+        let all = rmqtop_testkit::reported(&scene.model, scene.now);
         // Only some names need quotes in a command.
         serde_json::to_string_pretty(&all)
             .unwrap()

@@ -3,7 +3,7 @@
 use crate::client_errors::{NOW, having_read, stamp};
 use crate::symptoms::{sees, verdict};
 use crate::{VERSION, found, healthy};
-use rmqtop_diagnosis::findings::{self, release, review};
+use rmqtop_diagnosis::findings::{self, review};
 use rmqtop_diagnosis::{Change, Differences, Seen};
 use rmqtop_model::{MessageTotals, Payload, QueueFigures, QueueType};
 use rmqtop_testkit::cluster::Cluster;
@@ -133,8 +133,8 @@ fn a_split_that_was_seen_to_begin_explains_no_earlier_stop(
     review(&scene.model, &mut seen, None, scene.now);
     scene.passes(SECOND);
     scene.sees(0, flow(&json!({ "stops": [stop("orders", seconds)] })));
-    let found = release(&review(&scene.model, &mut seen, None, scene.now));
-    let stop = found.iter().find(|finding| finding.id == "F2").unwrap();
+    let found = review(&scene.model, &mut seen, None, scene.now);
+    let stop = found.iter().find(|finding| finding.id() == "F2").unwrap();
     assert_eq!(stop.consequence_of.is_some(), is_linked, "{found:#?}");
 }
 
@@ -144,7 +144,11 @@ fn a_stop_that_cannot_be_judged_is_not_called_cleared() {
     scene.sees(0, flow(&json!({ "stops": [stop("orders", 200)] })));
     let mut lines = Vec::new();
     for _ in 0..3 {
-        let changes = differences.look(&scene.model, &found(&scene), scene.now);
+        let changes = differences.look(
+            &scene.model,
+            &findings::all(&scene.model, scene.now),
+            scene.now,
+        );
         lines.extend(changes.iter().map(Change::words));
         scene.passes(SECOND * 5);
         for (by, cut) in [(0, vec![2]), (1, vec![2]), (2, vec![0, 1])] {
@@ -163,7 +167,11 @@ fn a_stop_is_cleared_only_by_traffic(#[case] rate: f64, #[case] end: &str) {
     let channel = json!({ "vhost": "/", "client": { "connection": "a->b" }, "uncommitted": 90, "unconfirmed": 0, "seconds": 200 });
     let report = json!({ "stops": [stop("orders", 200)], "idle_channels": [channel] });
     scene.sees(0, flow(&report));
-    differences.look(&scene.model, &found(&scene), scene.now);
+    differences.look(
+        &scene.model,
+        &findings::all(&scene.model, scene.now),
+        scene.now,
+    );
     let cluster = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
     let mut page = cluster.queue_page();
     page.rows[0].count(QueueFigures {
@@ -173,7 +181,11 @@ fn a_stop_is_cleared_only_by_traffic(#[case] rate: f64, #[case] end: &str) {
     });
     scene.passes(SECOND).sees(0, Payload::Queues(page));
     scene.sees(0, flow(&json!({})));
-    let changes = differences.look(&scene.model, &found(&scene), scene.now);
+    let changes = differences.look(
+        &scene.model,
+        &findings::all(&scene.model, scene.now),
+        scene.now,
+    );
     let lines: Vec<String> = changes.iter().map(Change::words).collect();
     let expected = format!("{end}: publishing to orders");
     assert!(
@@ -194,7 +206,7 @@ fn an_alarm_is_not_dated_by_another(#[case] resource: &str, #[case] node: &str) 
     let alarms = json!([{ "node": node, "resource": "memory" }]);
     scene.sees(0, Payload::Alarms(serde_json::from_value(alarms).unwrap()));
     scene.sees(0, flow(&json!({})));
-    let alarm = findings::drafts(&scene.model, scene.now).remove(0);
+    let alarm = findings::all(&scene.model, scene.now).remove(0);
     assert_eq!((alarm.id(), alarm.span.began), ("D10", None));
 }
 
@@ -211,6 +223,6 @@ fn an_alarm_is_no_older_than_the_last_check_without_one() {
     scene.passes(SECOND * 3);
     scene.sees(0, Payload::Alarms(serde_json::from_value(alarms).unwrap()));
     scene.sees(0, flow(&json!({})));
-    let alarm = findings::drafts(&scene.model, scene.now).remove(0);
+    let alarm = findings::all(&scene.model, scene.now).remove(0);
     assert_eq!((alarm.id(), alarm.span.began), ("D10", Some(free_at)));
 }

@@ -52,7 +52,7 @@ mod watch;
 
 use clap::Parser;
 use rmqtop_cli::Cli;
-use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_diagnosis::{FindingReport, Severity};
 use rmqtop_forecast::outage::impact;
 use rmqtop_model::{
     Daemon, FailureKind, MatchBasis, NodeState, Payload, ServiceReport, Shown, SourceKind,
@@ -70,8 +70,8 @@ fn healthy() -> Scene {
 
 /// The findings of a scene. The command line must understand every runbook that they offer, and no
 /// critical one may be a dead end.
-fn found(cluster: &Scene) -> Vec<FindingJson> {
-    let all = findings::all(&cluster.model, cluster.now);
+fn found(cluster: &Scene) -> Vec<FindingReport> {
+    let all = rmqtop_testkit::reported(&cluster.model, cluster.now);
     for finding in all.iter().filter(|it| it.counts()) {
         let has_step = finding.causes.iter().any(|it| it.contains("next: "));
         assert!(
@@ -82,7 +82,7 @@ fn found(cluster: &Scene) -> Vec<FindingJson> {
     let causes = all.iter().flat_map(|it| &it.causes);
     let quoted = causes.flat_map(|it| it.split('`'));
     let quoted = quoted.filter_map(|it| Some(it.strip_prefix("rmqtop run ")?.to_owned()));
-    for command in all.iter().filter_map(FindingJson::command).chain(quoted) {
+    for command in all.iter().filter_map(FindingReport::command).chain(quoted) {
         let words = shell_words::split(&format!("rmqtop plan {command}")).unwrap();
         let parsed = Cli::try_parse_from(words);
         assert!(parsed.is_ok(), "{command}: {parsed:?}");
@@ -226,7 +226,7 @@ fn stale_data_is_not_taken_as_healthy() {
     cluster.passes(Duration::from_secs(3600));
     assert!((0..3).all(|number| state(&cluster, number) == NodeState::Unknown));
     assert_eq!(verdict(&cluster), VipVerdict::Unknown);
-    assert_eq!(findings::worst(&found(&cluster)), Some(Severity::Unknown));
+    assert_eq!(worst(&found(&cluster)), Some(Severity::Unknown));
 }
 
 #[test]
@@ -364,4 +364,10 @@ fn a_failed_haproxy_is_critical_only_on_the_vip_holder() {
         VipVerdict::WrongHolder,
         "the standby's HAProxy is up"
     );
+}
+
+/// The severity that decides the exit code of `check`.
+fn worst(found: &[FindingReport]) -> Option<Severity> {
+    let counting = found.iter().filter(|finding| finding.counts());
+    counting.map(|finding| finding.severity).max()
 }

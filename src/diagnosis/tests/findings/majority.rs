@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::members::without_ssh;
-use rmqtop_diagnosis::findings;
 
 /// Two of three members are stopped, as the third and the load balancers report.
 fn two_stopped() -> Scene {
@@ -46,7 +45,7 @@ fn lost_majority_is_critical_even_without_ssh() {
     );
     assert!(second.causes[0].starts_with("cause not known: no SSH"));
     assert_eq!(second.runbook, None);
-    assert_eq!(findings::worst(&found), Some(Severity::Critical));
+    assert_eq!(worst(&found), Some(Severity::Critical));
 }
 
 /// The way to recover a cluster depends on why its members are not running.

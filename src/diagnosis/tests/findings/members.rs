@@ -446,8 +446,9 @@ fn cookie_is_blamed_only_if_a_running_peer_was_rejected() {
         let starts = ServiceLife::default();
         life(&mut cluster, UnitState::Activating, starts, line);
         let found = found(&cluster);
-        let of_it =
-            |finding: &&FindingJson| finding.id == "N1" && finding.subject.name().contains("node3");
+        let of_it = |finding: &&FindingReport| {
+            finding.id == "N1" && finding.subject.name().contains("node3")
+        };
         let first = found.iter().find(of_it).unwrap();
         first.title.contains("cookie")
     };

@@ -2,7 +2,7 @@
 
 use crate::pair::Pair;
 use crate::{found, healthy};
-use rmqtop_diagnosis::FindingJson;
+use rmqtop_diagnosis::FindingReport;
 use rmqtop_model::{
     ApiUser, ConfigFile, ConfigFiles, ConfigKind, Daemon, DataPath, Digest, FileContent, Met,
     NameReport, Payload, PortKind, PortTried, ServerStatus, Shown,
@@ -11,7 +11,7 @@ use rmqtop_testkit::cluster::VIP;
 use rmqtop_testkit::scene;
 use rstest::rstest;
 
-fn step(all: &[FindingJson], id: &str) -> String {
+fn step(all: &[FindingReport], id: &str) -> String {
     let finding = all.iter().find(|it| it.id == id).unwrap();
     let step = finding.causes.iter().find_map(|it| it.split_once("next: "));
     step.unwrap().1.to_owned()

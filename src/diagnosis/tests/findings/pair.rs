@@ -1,6 +1,6 @@
 //! Owns a pair of load balancers and their hosts' reports, for testing the table "A VIP".
 
-use rmqtop_diagnosis::{FindingJson, Severity, findings};
+use rmqtop_diagnosis::{FindingReport, Severity};
 use rmqtop_model::{
     Access, AddressReport, AddressVia, Check, Dad, Daemon, FailureKind, HostAddress, HostEntry,
     HostName, InterfaceState, Inventory, Keepalived, Model, Moment, Observation, Payload,
@@ -181,9 +181,9 @@ impl Pair {
     }
 
     /// The finding about the VIP.
-    fn found(&self) -> Option<FindingJson> {
+    fn found(&self) -> Option<FindingReport> {
         let (model, now) = self.model();
-        let found = findings::all(&model, now);
+        let found = rmqtop_testkit::reported(&model, now);
         let mut about = found
             .into_iter()
             .filter(|f| f.subject.name() == self.vips[0].to_string());

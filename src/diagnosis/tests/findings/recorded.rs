@@ -1,16 +1,16 @@
 //! Checks that observations can be recorded and replayed: a recording feeds the model just as the
 //! live sources do.
 
-use rmqtop_diagnosis::{FindingJson, findings};
+use rmqtop_diagnosis::FindingReport;
 use rmqtop_model::{Model, Moment, Observation, QueueType};
 use rmqtop_testkit::cluster::{Cluster, EVERYTHING, Life};
 
-fn findings_of(cluster: &Cluster, seen: Vec<Observation>) -> Vec<FindingJson> {
+fn findings_of(cluster: &Cluster, seen: Vec<Observation>) -> Vec<FindingReport> {
     let mut model = Model::new(cluster.inventory());
     for observation in seen {
         model.apply(observation);
     }
-    findings::all(&model, Moment::ORIGIN)
+    rmqtop_testkit::reported(&model, Moment::ORIGIN)
 }
 
 #[test]

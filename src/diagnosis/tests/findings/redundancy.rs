@@ -93,9 +93,9 @@ fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
         ages,
         [(SourceKind::Haproxy, 2000), (SourceKind::Management, 2000)]
     );
-    let disproof = finding.disproof(&finding.causes[0]).unwrap();
+    let disproof = finding.suspected[0].wrong_if.clone().unwrap();
     assert!(
-        disproof.starts_with("ruled out if a manual connection from rabbit-node1 to"),
+        disproof.starts_with("a manual connection from rabbit-node1 to"),
         "{disproof}"
     );
 }

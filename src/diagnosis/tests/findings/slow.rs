@@ -18,7 +18,7 @@ fn reports_load(cluster: &mut Scene, member: usize, lines: &str) {
     cluster.sees(member, read(&format!("{lines}\nend\n")).unwrap());
 }
 
-fn slow_finding(cluster: &Scene) -> FindingJson {
+fn slow_finding(cluster: &Scene) -> FindingReport {
     let all = found(cluster);
     assert!(
         all.iter().all(

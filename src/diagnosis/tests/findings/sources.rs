@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::members::without_ssh;
-use rmqtop_diagnosis::findings;
 use rmqtop_model::{Access, ViewScope};
 
 /// Until they give up on a silent peer, members answer for themselves but not for the cluster.
@@ -60,9 +59,9 @@ fn a_check_that_sees_no_member_reports_unknown() {
     for number in 0..3 {
         cluster.fails(number, SourceKind::Management, FailureKind::Unauthorized);
     }
-    assert_eq!(findings::worst(&found(&cluster)), Some(Severity::Unknown));
+    assert_eq!(worst(&found(&cluster)), Some(Severity::Unknown));
     cluster.fails(0, SourceKind::Vip, FailureKind::HostKey);
-    assert_eq!(findings::worst(&found(&cluster)), Some(Severity::Critical));
+    assert_eq!(worst(&found(&cluster)), Some(Severity::Critical));
 }
 
 #[test]
@@ -120,8 +119,8 @@ fn unreadable_sources_of_a_dead_load_balancer_are_its_consequences() {
     cluster.sees(0, Payload::Management(view(0, VERSION, &[])));
     let all = found(&cluster);
     let of_it =
-        |finding: &&FindingJson| finding.id == "S1" && finding.subject.name() == "rabbit-node2";
-    let hidden: Vec<&FindingJson> = all.iter().filter(of_it).collect();
+        |finding: &&FindingReport| finding.id == "S1" && finding.subject.name() == "rabbit-node2";
+    let hidden: Vec<&FindingReport> = all.iter().filter(of_it).collect();
     assert!(!hidden.is_empty());
     for finding in hidden {
         assert_eq!(finding.consequence_of.as_ref().unwrap().id, "H1");
@@ -135,7 +134,7 @@ fn a_node_that_cannot_answer_because_its_app_is_stopped_has_one_finding() {
     cluster.app_stopped(2);
     cluster.fails(2, SourceKind::NodeStatus, FailureKind::Absent);
     let roots = found(&cluster);
-    let roots: Vec<&FindingJson> = roots
+    let roots: Vec<&FindingReport> = roots
         .iter()
         .filter(|finding| finding.consequence_of.is_none())
         .collect();

@@ -1,6 +1,6 @@
 //! What is said about a finding whose evidence is slow, old or out of sight.
 
-use crate::{VERSION, found, healthy};
+use crate::{VERSION, healthy};
 use rmqtop_diagnosis::{Change, Differences, findings};
 use rmqtop_model::{Observation, Payload, QueueType, SourceId, SourceKind};
 use rmqtop_testkit::cluster::{Cluster, Life, host};
@@ -39,7 +39,11 @@ fn a_missing_replica_is_cleared_only_once_it_exists(
     answers_after(&mut scene, 30, queues(&[0, 1]));
     let mut lines = Vec::new();
     for _ in 0..60 {
-        let changes = differences.look(&scene.model, &found(&scene), scene.now);
+        let changes = differences.look(
+            &scene.model,
+            &findings::all(&scene.model, scene.now),
+            scene.now,
+        );
         lines.extend(changes.iter().map(Change::words));
         scene.passes(Duration::from_secs(5));
         for by in (0..3).filter(|by| !stopped.contains(by)) {
@@ -63,7 +67,7 @@ fn samples_are_as_old_as_the_start_of_their_query() {
     let queue = Past::of(&[(30, WELL), (200, HUNG)]).queue("orders");
     scene.passes(Duration::from_secs(50));
     answers_after(&mut scene, 50, flow(&json!({ "queues": [queue] })));
-    let drafts = findings::drafts(&scene.model, scene.now);
+    let drafts = findings::all(&scene.model, scene.now);
     let stalled = drafts.iter().find(|draft| draft.id() == "Q7").unwrap();
     let label = stalled.age_label(scene.now.wall);
     assert_eq!(label.as_deref(), Some("as of 50s ago"));
@@ -88,7 +92,11 @@ fn a_queue_is_cleared_only_if_it_got_better(
         let cluster = down.iter().fold(well, stop);
         scene.passes(Duration::from_secs(1));
         scene.sees(0, Payload::Queues(cluster.queue_page()));
-        changes = differences.look(&scene.model, &found(&scene), scene.now);
+        changes = differences.look(
+            &scene.model,
+            &findings::all(&scene.model, scene.now),
+            scene.now,
+        );
     }
     changes.retain(|change| matches!(change, Change::FindingClosed { .. }));
     let lines: Vec<String> = changes.iter().map(Change::words).collect();
@@ -102,13 +110,21 @@ fn a_queue_is_cleared_only_if_it_got_better(
 fn a_missing_replica_is_not_cleared_when_the_list_shows_a_stop_first() {
     let (mut scene, mut differences) = (healthy(), Differences::default());
     scene.sees(0, queues(&[0, 1]));
-    differences.look(&scene.model, &found(&scene), scene.now);
+    differences.look(
+        &scene.model,
+        &findings::all(&scene.model, scene.now),
+        scene.now,
+    );
     let stopped = Cluster::healthy()
         .with_queue("orders", QueueType::Quorum, &[0, 1])
         .with_life(1, Life::Down);
     scene.passes(Duration::from_secs(1));
     scene.sees(0, Payload::Queues(stopped.queue_page()));
-    let changes = differences.look(&scene.model, &found(&scene), scene.now);
+    let changes = differences.look(
+        &scene.model,
+        &findings::all(&scene.model, scene.now),
+        scene.now,
+    );
     let lines: Vec<String> = changes.iter().map(Change::words).collect();
     assert!(
         lines.contains(&format!("no longer known: {TITLE}")),

@@ -56,7 +56,7 @@ fn failed(unit: UnitState, report: &str) -> Scene {
     scene
 }
 
-fn the(id: &str, scene: &Scene) -> FindingJson {
+fn the(id: &str, scene: &Scene) -> FindingReport {
     found(scene).into_iter().find(|it| it.id == id).unwrap()
 }
 

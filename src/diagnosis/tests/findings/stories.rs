@@ -9,13 +9,13 @@ use rmqtop_testkit::cluster::{Cluster, Life};
 use rstest::rstest;
 
 /// The findings that count; a VIP whose holder is merely not known is left out.
-fn roots(cluster: &Scene) -> Vec<FindingJson> {
+fn roots(cluster: &Scene) -> Vec<FindingReport> {
     let all = found(cluster).into_iter();
     all.filter(|it| it.counts() && it.severity != Severity::Info)
         .collect()
 }
 
-fn only(cluster: &Scene) -> FindingJson {
+fn only(cluster: &Scene) -> FindingReport {
     let mut roots = roots(cluster);
     assert_eq!(roots.len(), 1, "{roots:#?}");
     roots.remove(0)

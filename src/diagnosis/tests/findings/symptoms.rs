@@ -2,7 +2,7 @@
 
 use crate::client_errors::{NOW, errors, having_read, stamp};
 use crate::{found, healthy};
-use rmqtop_diagnosis::FindingJson;
+use rmqtop_diagnosis::FindingReport;
 use rmqtop_model::{ConnectionPage, Payload};
 use rmqtop_testkit::samples::{ABSENT, HUNG, Past, Phase, WELL, flow};
 use rmqtop_testkit::scene::{self, Scene, Vip, addresses};
@@ -19,13 +19,13 @@ const OVERFLOWS: Phase = Phase {
     ..HUNG
 };
 
-pub(crate) fn sees(mut scene: Scene, report: &Value) -> Vec<FindingJson> {
+pub(crate) fn sees(mut scene: Scene, report: &Value) -> Vec<FindingReport> {
     scene.sees(0, flow(report));
     found(&scene)
 }
 
 /// The findings that count, such as `F1 critical`.
-pub(crate) fn verdict(found: &[FindingJson]) -> String {
+pub(crate) fn verdict(found: &[FindingReport]) -> String {
     let counting = found.iter().filter(|finding| finding.counts());
     counting
         .map(|finding| format!("{} {}", finding.id, finding.severity))

@@ -3,7 +3,7 @@
 use super::*;
 use crate::one_address::managed;
 use rmqtop_console::ClusterLine;
-use rmqtop_diagnosis::{findings, what_if};
+use rmqtop_diagnosis::what_if;
 use rmqtop_forecast::Layer;
 use rmqtop_forecast::outage::redundancy;
 use rmqtop_model::{BrokerReport, MessageTotals, QueuePage, Subject, ViewScope};
@@ -99,7 +99,7 @@ fn a_silent_api_is_unknown() {
     cluster.sees(0, answer_of(1));
     cluster.passes(Duration::from_secs(60));
     cluster.fails(0, SourceKind::Management, FailureKind::Timeout);
-    assert_eq!(findings::worst(&found(&cluster)), Some(Severity::Unknown));
+    assert_eq!(worst(&found(&cluster)), Some(Severity::Unknown));
 }
 
 #[test]

@@ -41,14 +41,14 @@ fn refusals([count, first, last]: [i64; 3], why: &str) -> String {
     entries.collect()
 }
 
-fn only(cluster: &Scene) -> FindingJson {
+fn only(cluster: &Scene) -> FindingReport {
     let mut roots = found(cluster);
-    roots.retain(FindingJson::counts);
+    roots.retain(FindingReport::counts);
     assert_eq!(roots.len(), 1, "{roots:#?}");
     roots.remove(0)
 }
 
-fn advice(finding: &FindingJson) -> String {
+fn advice(finding: &FindingReport) -> String {
     let next = finding.causes.iter().find(|it| it.starts_with("next: "));
     assert!(next.is_some() != finding.runbook.is_some(), "{finding:#?}");
     finding.command().or(next.cloned()).unwrap()

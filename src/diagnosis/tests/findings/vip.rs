@@ -2,7 +2,7 @@
 //! verdict with its cause.
 
 use crate::pair::{Pair, VIP, instance, ip, name, weighed};
-use rmqtop_diagnosis::{Severity, findings};
+use rmqtop_diagnosis::Severity;
 use rmqtop_model::{
     AddressReport, Dad, Daemon, FailureKind, HostEntry, HostName, InterfaceState, Model, Moment,
     Observation, Payload, Shown, SourceFailure, SourceId, SourceKind, UnitState, ViewScope,
@@ -78,7 +78,7 @@ fn two_instances_can_have_their_masters_on_different_hosts() {
         .collect();
     let at = |host| (VipVerdict::Ok, vec![name(host)], Some(name(host)));
     assert_eq!(seen, [at(0), at(1)]);
-    assert!(findings::all(&model, now).is_empty());
+    assert!(rmqtop_testkit::reported(&model, now).is_empty());
 }
 
 #[rstest]

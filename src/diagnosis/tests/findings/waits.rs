@@ -35,7 +35,7 @@ fn third_starts(log: &str, down: &[usize]) -> Scene {
 }
 
 fn title(cluster: &Scene) -> String {
-    let is_it = |it: &FindingJson| it.id == "N1" && it.subject.name() == "rabbit@rabbit-node3";
+    let is_it = |it: &FindingReport| it.id == "N1" && it.subject.name() == "rabbit@rabbit-node3";
     found(cluster).into_iter().find(is_it).unwrap().title
 }
 

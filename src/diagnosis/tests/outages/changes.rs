@@ -29,7 +29,7 @@ impl Changes {
         };
         let time = now.wall.strftime("%T");
         let mut open = BTreeSet::new();
-        for finding in &app.typed_findings {
+        for finding in &app.findings {
             let root = finding.consequence_of.as_ref();
             let root = root.map_or_default(|root| format!(" from {:?}", root.rule));
             let key = format!(

@@ -111,7 +111,7 @@ impl Judge {
 
     fn console(&mut self, app: &App, now: i64) {
         self.frames += 1;
-        let all = &app.typed_findings;
+        let all = &app.findings;
         for finding in all.iter().filter(|finding| !finding.is_note()) {
             let behind = self.outages_behind(finding, now);
             self.noticed.extend(&behind);
@@ -270,7 +270,7 @@ impl Judge {
 fn is_of_one_query(finding: &Finding, now: i64) -> bool {
     finding.rule == Rule::S1
         && finding
-            .release()
+            .report()
             .first_seen
             .is_some_and(|at| now - at.as_second() <= 10)
 }

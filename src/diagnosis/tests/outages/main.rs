@@ -107,7 +107,7 @@ fn only_a_warning_makes_the_console_poll_more(#[case] name: &str, #[case] polls_
     let mut has_asked = false;
     replay(name, Access::Url, Duration::from_secs(10), |frame| {
         if let Frame::Console(app, now) = frame {
-            let sources = follow_up::sources(&app.model, &app.typed_findings, now);
+            let sources = follow_up::sources(&app.model, &app.findings, now);
             has_asked |= !sources.is_empty();
         }
     });

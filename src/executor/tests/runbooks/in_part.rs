@@ -23,11 +23,14 @@ fn move_orders() -> Plan {
         queues: vec![QueueName::new("orders")],
         to: QueueName::new("paid"),
         which: Selection::first(0),
+        filter: None,
+        create: None,
+        rekey: None,
     };
     let cluster = two_queues();
     let now = Moment::ORIGIN;
     let mut model = cluster.model(now);
-    for thing in (action.spec().looks_into)(&action) {
+    for thing in (action.requirements().looks_into)(&action) {
         model.apply(cluster.look_into(&thing, now));
     }
     planning::plan(&action, &model, now).unwrap()

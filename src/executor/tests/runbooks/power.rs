@@ -224,7 +224,7 @@ fn an_impossible_action_is_refused_with_a_reason() {
     wiped.wiped = vec![2];
     let mut ram = lost();
     ram.ram = vec![1];
-    let cases = [
+    let cases = vec![
         ("start_last_lost", Action::StartCluster, lost()),
         ("start_last_wiped", Action::StartCluster, wiped),
         ("start_two_alone", Action::StartCluster, alone),

@@ -3,8 +3,8 @@
 
 use crate::rotation::{done, plan, told};
 use rmqtop_commands::Change;
+use rmqtop_diagnosis::Severity;
 use rmqtop_diagnosis::what_if::what_if;
-use rmqtop_diagnosis::{Severity, findings};
 use rmqtop_model::{Model, Moment, Payload, ServerRow, ServerStatus, Shown, SourceKind, Subject};
 use rmqtop_runbooks::{Action, Plan, RestartManner, RunEventKind, RunOutcome, ServerManner};
 use rmqtop_testkit::cluster::{Cluster, Life, host, node};
@@ -203,7 +203,7 @@ fn the_last_server_of_a_proxy_is_named() {
 }
 
 fn found(model: &Model) -> Vec<String> {
-    let all = findings::all(model, NOW).into_iter();
+    let all = rmqtop_testkit::reported(model, NOW).into_iter();
     let own = all.filter(|finding| finding.id.starts_with('H'));
     own.map(|finding| {
         format!(

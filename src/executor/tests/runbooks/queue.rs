@@ -4,6 +4,7 @@
 use insta::assert_snapshot;
 use rmqtop_commands::Need;
 use rmqtop_model::{DeleteCondition, Moment, Payload, QueueName, QueueType, Start, VhostName};
+use rmqtop_runbooks::Removal;
 use rmqtop_runbooks::guard::needs;
 use rmqtop_runbooks::{Action, Harm, Plan, Refusal, RunOutcome, Selection};
 use rmqtop_testkit::cluster::Cluster;
@@ -17,6 +18,7 @@ fn purge(queue: &str) -> Action {
     Action::QueuePurge {
         vhost: VhostName::new("/"),
         queues: vec![QueueName::new(queue)],
+        removal: Removal::default(),
     }
 }
 
@@ -25,6 +27,7 @@ fn delete(queue: &str, only: &[DeleteCondition]) -> Action {
         vhost: VhostName::new("/"),
         queues: vec![QueueName::new(queue)],
         only: only.to_vec(),
+        removal: Removal::default(),
     }
 }
 
@@ -111,6 +114,9 @@ fn shift(from: &str, to: &str, limit: u64) -> Action {
         queues: from.split(' ').map(QueueName::new).collect(),
         to: QueueName::new(to),
         which: Selection::first(limit),
+        filter: None,
+        create: None,
+        rekey: None,
     }
 }
 
@@ -132,7 +138,7 @@ fn with_returned(
 ) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
     let mut model = cluster.model(now);
-    for thing in (action.spec().looks_into)(action) {
+    for thing in (action.requirements().looks_into)(action) {
         let mut seen = cluster.look_into(&thing, now);
         if let Ok(Payload::Queue(report)) = &mut seen.outcome {
             report.arguments = serde_json::from_str(arguments).unwrap();
@@ -279,6 +285,7 @@ fn a_look_needs_room_for_copies_if_it_counts_as_a_delivery(
         queue: QueueName::new("paid"),
         limit: 10,
         from: Start::Last,
+        filter: None,
     };
     match with_arguments(&cluster, &look, arguments) {
         Ok(_) => assert!(is_allowed),
@@ -301,6 +308,7 @@ fn a_look_needs_room_for_copies_if_messages_may_have_been_returned(
         queue: QueueName::new("paid"),
         limit: 10,
         from: Start::Last,
+        filter: None,
     };
     assert!(with_returned(&cluster, &look, "{}", returned).is_ok());
     let refusal = with_returned(&cluster, &look, r#"{"x-max-length":39}"#, returned).unwrap_err();

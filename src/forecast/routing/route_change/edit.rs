@@ -9,7 +9,7 @@ use rmqtop_model::{
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Edit {
     Bind(BindingRow),
@@ -21,7 +21,7 @@ pub enum Edit {
     DeleteQueue(QueueName),
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QueueDeclaration {
     pub vhost: VhostName,
     pub name: QueueName,

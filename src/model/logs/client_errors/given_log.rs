@@ -33,7 +33,9 @@ pub struct FailedBoot {
 
 /// A file has text, but no entry.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("it has no entry of a RabbitMQ log; give the broker's own output, as text or JSON")]
+#[error(
+    "it has no entry of a RabbitMQ log; give the broker's own output, as text or JSON, in UTF-8"
+)]
 pub struct NotALog;
 
 impl GivenLog {

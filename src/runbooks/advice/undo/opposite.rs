@@ -27,7 +27,7 @@ fn start(host: &HostName, program: Front) -> Action {
     reason = "the others have no opposite"
 )]
 pub(super) fn of_finished(done: &Plan) -> Option<Action> {
-    let mut opposite = done.action.base().clone();
+    let mut opposite = done.action.clone();
     match &mut opposite {
         Action::StopApp { node } => return on_node(Runbook::StartApp, node),
         Action::StartApp { node } => return on_node(Runbook::StopApp, node),

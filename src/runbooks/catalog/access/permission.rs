@@ -13,6 +13,7 @@ use rmqtop_commands::{Disrupts, Method, Request};
 use rmqtop_forecast::Alteration;
 use rmqtop_forecast::routing::route_trace::{DEFAULT_EXCHANGE, exchange_label};
 use rmqtop_model::PolicyPattern;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 const PATTERN: Arg = Arg {
@@ -23,19 +24,21 @@ const PATTERN: Arg = Arg {
 
 const NEEDS: Requirements = Requirements {
     looks_into: |action| {
-        let given: PermissionArgs = action.read().unwrap_or_default();
+        let (Action::PermissionSet(given) | Action::PermissionClear(given)) = action else {
+            return Vec::new();
+        };
         vec![
             users_lookup(),
-            lookup(&object(&given), &KINDS),
+            lookup(&object(given), &KINDS),
             topic_lookup(&given.vhost),
-            Subject::Vhost(given.vhost),
+            Subject::Vhost(given.vhost.clone()),
         ]
     },
     follow_ups: traffic,
     ..ADMINISTERING
 };
 
-pub(crate) static SET: CatalogEntry = RunbookSpec {
+pub(crate) static SET: RunbookSpec = RunbookSpec {
     name: "permission-set",
     known_as: &["set_permissions", "grant"],
     group: Group::Access,
@@ -43,12 +46,28 @@ pub(crate) static SET: CatalogEntry = RunbookSpec {
     details: "A pattern matches any part of a name: .* is everything, and ^$ nothing. A permission that you omit stays unchanged.",
     args: &[
         USER,
-        Arg { key: "configure", help: "the queues and exchanges that it may declare and delete; .* for all, ^$ for none", ..PATTERN },
-        Arg { key: "write", help: "the exchanges to which it may publish, and the queues that it may bind; .* for all", ..PATTERN },
-        Arg { key: "read", help: "the queues that it may consume, and the exchanges to which it may bind; .* for all", ..PATTERN },
+        Arg {
+            key: "configure",
+            help: "the queues and exchanges that it may declare and delete; .* for all, ^$ for none",
+            ..PATTERN
+        },
+        Arg {
+            key: "write",
+            help: "the exchanges to which it may publish, and the queues that it may bind; .* for all",
+            ..PATTERN
+        },
+        Arg {
+            key: "read",
+            help: "the queues that it may consume, and the exchanges to which it may bind; .* for all",
+            ..PATTERN
+        },
         Arg {
             key: "add",
-            takes: Takes::Flag { field: "add", off: "are replaced", on: "stay, and these are added" },
+            takes: Takes::Flag {
+                field: "add",
+                off: "are replaced",
+                on: "stay, and these are added",
+            },
             label: "its patterns",
             help: "add these patterns to the user's present ones",
             ..OPTION
@@ -57,16 +76,20 @@ pub(crate) static SET: CatalogEntry = RunbookSpec {
         ACCEPT_SIDE_EFFECTS,
     ],
     make: Some(|given| {
-        let action = SET.spec.plain_action(given)?;
-        KINDS.iter().any(|it| given.has(it)).then_some(action).ok_or_else(|| Fault::new("configure", "give --configure, --write or --read"))
+        let action = SET.plain_action(given)?;
+        KINDS
+            .iter()
+            .any(|it| given.has(it))
+            .then_some(action)
+            .ok_or_else(|| Fault::new("configure", "give --configure, --write or --read"))
     }),
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: NEEDS,
     ..USUAL
-}
-.requires(NEEDS);
+};
 
-pub(crate) static CLEAR: CatalogEntry = RunbookSpec {
+pub(crate) static CLEAR: RunbookSpec = RunbookSpec {
     name: "permission-clear",
     known_as: &["clear_permissions", "revoke"],
     group: Group::Access,
@@ -74,9 +97,9 @@ pub(crate) static CLEAR: CatalogEntry = RunbookSpec {
     args: &[USER, VHOST, ACCEPT_SIDE_EFFECTS],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
+    requires: NEEDS,
     ..USUAL
-}
-.requires(NEEDS);
+};
 
 const KINDS: [&str; 3] = ["configure", "write", "read"];
 const NOTHING: &str = "^$";
@@ -84,18 +107,23 @@ const NOTHING: &str = "^$";
 /// In the order of `KINDS`, as the broker has them: an empty one means `NOTHING`.
 type Patterns = [String; 3];
 
-#[derive(Default, serde::Deserialize)]
-struct PermissionArgs {
-    user: String,
-    vhost: VhostName,
-    configure: Option<String>,
-    write: Option<String>,
-    read: Option<String>,
+/// The arguments of `permission-set`; `permission-clear` has only the first two.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PermissionArgs {
+    pub(crate) vhost: VhostName,
+    pub(crate) user: Shown,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     add: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    configure: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    read: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    write: Option<String>,
 }
 
 fn object(given: &PermissionArgs) -> String {
-    path(["permissions", given.vhost.0.raw(), given.user.as_str()])
+    path(["permissions", given.vhost.0.raw(), given.user.raw()])
 }
 
 fn effective(pattern: &str) -> &str {
@@ -115,9 +143,9 @@ fn present<'a>(
     target: Target<'a>,
     given: &PermissionArgs,
 ) -> Result<(Checks<'a>, Option<Patterns>), Refusal> {
-    let mut checks = changing(target, [given.user.as_str(), given.vhost.0.raw()])?;
+    let mut checks = changing(target, [given.user.raw(), given.vhost.0.raw()])?;
     let all = accounts(target, &mut checks)?;
-    require_account(target.model, &all, given.user.as_str(), &mut checks)?;
+    require_account(target.model, &all, given.user.raw(), &mut checks)?;
     let rows =
         looked_up(target, &lookup(&object(given), &KINDS)).map_err(|why| checks.refused(why))?;
     let patterns = rows.first().map(|row| {
@@ -153,7 +181,7 @@ fn step(
     before: Option<&Patterns>,
     after: Option<&Patterns>,
 ) -> Step {
-    let (user, vhost) = (Shown::new(given.user.as_str()), given.vhost.clone());
+    let (user, vhost) = (given.user.clone(), given.vhost.clone());
     let proof = |patterns: Option<&Patterns>, which: &str| Proof {
         goal: format!(
             "{user} has {} permissions in vhost {vhost}",
@@ -183,7 +211,6 @@ fn step(
         deadline: DEADLINE,
         request: request.repeatable(),
         proof: proof(after, "the new"),
-        replaces: None,
     }
     .at(target);
     step.before.push(proof(before, "the same").question());
@@ -285,7 +312,7 @@ fn topic_limits(
             .skip(1)
             .zip([write, read].map(effective))
         {
-            if user == given.user
+            if user == given.user.raw()
                 && permits(new)
                 && !permits(old)
                 && PolicyPattern::new(keys).matches_everything() != Some(true)
@@ -323,7 +350,7 @@ fn of_publishing(
             target,
             &given.vhost,
             Alteration::DenyPublishing {
-                user: &given.user,
+                user: given.user.raw(),
                 old,
                 new,
             },
@@ -350,9 +377,9 @@ fn finish(
     first: String,
     (before, after): (Option<Patterns>, Option<Patterns>),
     consent: Consent,
+    given: &PermissionArgs,
 ) -> Result<Draft, Refusal> {
-    let given: PermissionArgs = target.action.read()?;
-    let (user, vhost) = (given.user.as_str(), given.vhost.clone());
+    let (user, vhost) = (given.user.raw(), given.vhost.clone());
     let (mut effects, loses) = differences(
         target,
         &vhost,
@@ -363,7 +390,7 @@ fn finish(
     effects.extend(
         after
             .iter()
-            .flat_map(|after| topic_limits(target, &given, before.as_ref(), after)),
+            .flat_map(|after| topic_limits(target, given, before.as_ref(), after)),
     );
     if let Some(clients) = clients_of(target.model, Some(user), Some(&vhost)) {
         let closes =
@@ -389,19 +416,22 @@ fn finish(
                 .chain(KINDS.into_iter().zip(old.iter().map(|it| effective(it)))),
         ),
     };
-    let steps = vec![step(target, &given, before.as_ref(), after.as_ref())];
+    let steps = vec![step(target, given, before.as_ref(), after.as_ref())];
     let [old, new] = [before, after].map(|patterns| {
         let [_, write, _] = patterns.unwrap_or_default();
         PolicyPattern::new(effective(&write))
     });
-    Ok(of_publishing(target, &given, &old, &new)
+    Ok(of_publishing(target, given, &old, &new)
         .plan(target, &mut checks, effects, steps, consent)?
         .undone_with(undo))
 }
 
-pub(crate) fn set(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let given: PermissionArgs = target.action.read()?;
-    let (checks, before) = present(target, &given)?;
+pub(crate) fn set(
+    target: Target<'_>,
+    given: &PermissionArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let (checks, before) = present(target, given)?;
     let mut after = before
         .clone()
         .unwrap_or_else(|| KINDS.map(|_| NOTHING.to_owned()));
@@ -423,15 +453,18 @@ pub(crate) fn set(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal
     let first = format!(
         "in vhost {}, {} may {}",
         given.vhost,
-        Shown::new(given.user.as_str()),
+        given.user.clone(),
         and(each)
     );
-    finish(target, checks, first, (before, Some(after)), consent)
+    finish(target, checks, first, (before, Some(after)), consent, given)
 }
 
-pub(crate) fn clear(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let given: PermissionArgs = target.action.read()?;
-    let ((mut checks, before), user) = (present(target, &given)?, Shown::new(given.user.as_str()));
+pub(crate) fn clear(
+    target: Target<'_>,
+    given: &PermissionArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let ((mut checks, before), user) = (present(target, given)?, given.user.clone());
     if before.is_some() && is_own(target.model, user.raw()) {
         return checks.refuse(
             format!(
@@ -448,5 +481,5 @@ pub(crate) fn clear(target: Target<'_>, consent: Consent) -> Result<Draft, Refus
             given.vhost
         ),
     };
-    finish(target, checks, first, (before, None), consent)
+    finish(target, checks, first, (before, None), consent, given)
 }

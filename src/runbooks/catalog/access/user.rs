@@ -10,9 +10,10 @@ use rmqtop_commands::broker::api::path;
 use rmqtop_commands::{Disrupts, Method, Password, Request};
 use rmqtop_model::Withheld;
 use rmqtop_model::text::words::nearest;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-pub(crate) static SET: CatalogEntry = RunbookSpec {
+pub(crate) static SET: RunbookSpec = RunbookSpec {
     name: "user-set",
     known_as: &["add_user", "set_user_tags", "change_password"],
     group: Group::Access,
@@ -20,17 +21,36 @@ pub(crate) static SET: CatalogEntry = RunbookSpec {
     details: "Settings that you omit stay unchanged. No plan or journal has the password or its hash.",
     args: &[
         USER,
-        Arg { key: "password", takes: Takes::Text(|_| Ok(())), value: "TEXT", help: "empty keeps the present one", ..OPTION },
-        Arg { key: "tags", takes: Takes::Text(|text| tags(text).map(drop)), value: "TAGS", help: "management, policymaker, monitoring or administrator, with commas; an application needs none", ..OPTION },
-        Arg { key: "password-file", takes: Takes::Text(|_| Ok(())), value: "FILE", help: "a file with the password; - is standard input", ask: Some(|_| Prompt::Settled), ..OPTION },
+        Arg {
+            key: "password",
+            takes: Takes::Text(|_| Ok(())),
+            value: "TEXT",
+            help: "empty keeps the present one",
+            ..OPTION
+        },
+        Arg {
+            key: "tags",
+            takes: Takes::Text(|text| tags(text).map(drop)),
+            value: "TAGS",
+            help: "management, policymaker, monitoring or administrator, with commas; an application needs none",
+            ..OPTION
+        },
+        Arg {
+            key: "password-file",
+            takes: Takes::Text(|_| Ok(())),
+            value: "FILE",
+            help: "a file with the password; - is standard input",
+            ask: Some(|_| Prompt::Settled),
+            ..OPTION
+        },
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: ADMINISTERING,
     ..USUAL
-}
-.requires(ADMINISTERING);
+};
 
-pub(crate) static DELETE: CatalogEntry = RunbookSpec {
+pub(crate) static DELETE: RunbookSpec = RunbookSpec {
     name: "user-delete",
     known_as: &["delete_user"],
     group: Group::Access,
@@ -39,14 +59,19 @@ pub(crate) static DELETE: CatalogEntry = RunbookSpec {
     args: &[USER, ACCEPT_SIDE_EFFECTS],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
+    requires: ADMINISTERING,
     ..USUAL
-}
-.requires(ADMINISTERING);
+};
 
-#[derive(serde::Deserialize)]
-struct UserArgs {
-    user: String,
-    password: Option<String>,
+/// The arguments of `user-set`. No journal has the password.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UserArgs {
+    pub(crate) user: Shown,
+    #[serde(default, skip_serializing)]
+    password: Withheld<Option<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) password_file: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     tags: Option<String>,
 }
 
@@ -87,7 +112,7 @@ fn tag_words(tags: &[String]) -> String {
 
 fn password(target: Target<'_>, given: &UserArgs) -> Result<Option<String>, String> {
     let Some(file) = target.model.input_file.clone().transpose()? else {
-        return Ok(given.password.clone());
+        return Ok(given.password.0.clone());
     };
     let text = String::from_utf8(file.0).map_err(|_error| "the password is not UTF-8")?;
     match text
@@ -183,19 +208,18 @@ fn set_step(
             path: object,
             expected: Expected::Present(fields(json!({ "tags": listed }))),
         },
-        replaces: None,
     }
     .at(target);
     step.already.retain(|_| is_kept);
     step
 }
 
-pub(crate) fn set(target: Target<'_>) -> Result<Draft, Refusal> {
-    let given: UserArgs = target.action.read()?;
-    let (user, shown) = (given.user.as_str(), Shown::new(given.user.as_str()));
+pub(crate) fn set(target: Target<'_>, given: &UserArgs) -> Result<Draft, Refusal> {
+    let shown = given.user.clone();
+    let user = shown.raw();
     let mut checks = changing(target, [user])?;
     let all = accounts(target, &mut checks)?;
-    let read = password(target, &given)
+    let read = password(target, given)
         .and_then(|new| Ok((new, given.tags.as_deref().map(tags).transpose()?)));
     let (new, wanted) =
         read.or_else(|why| checks.refuse(why, "correct that; nothing was changed"))?;
@@ -239,9 +263,8 @@ pub(crate) fn set(target: Target<'_>) -> Result<Draft, Refusal> {
     Ok(checks.plan(target, effects, steps)?.undone_with(undo))
 }
 
-pub(crate) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
-    let given: UserArgs = target.action.read()?;
-    let (user, shown) = (given.user.as_str(), Shown::new(given.user.as_str()));
+pub(crate) fn delete(target: Target<'_>, shown: &Shown) -> Result<Draft, Refusal> {
+    let user = shown.raw();
     let mut checks = changing(target, [user])?;
     let all = accounts(target, &mut checks)?;
     let account = require_account(target.model, &all, user, &mut checks)?;
@@ -275,7 +298,6 @@ pub(crate) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
             path: object,
             expected: Expected::Absent([].into()),
         },
-        replaces: None,
     };
     Ok(checks
         .plan(target, effects, vec![step.at(target)])?

@@ -24,7 +24,7 @@ const NAME: Arg = Arg {
     ..OPTION
 };
 
-pub(crate) static CREATE: CatalogEntry = RunbookSpec {
+pub(crate) static CREATE: RunbookSpec = RunbookSpec {
     name: "vhost-create",
     known_as: &["add_vhost"],
     group: Group::Access,
@@ -35,21 +35,15 @@ pub(crate) static CREATE: CatalogEntry = RunbookSpec {
     }],
     harm: |_| Harm::None,
     forbids: no_member_runs,
-    ..USUAL
-}
-.requires(Requirements {
-    asks: &[],
-    looks_into: |action| {
-        Vec::from_iter(
-            action
-                .read()
-                .map(|VhostArgs { name }| protection(name.0.raw())),
-        )
+    requires: Requirements {
+        asks: &[],
+        looks_into: |action| Vec::from_iter(action.vhost().map(|vhost| protection(vhost.0.raw()))),
+        ..ADMINISTERING
     },
-    ..ADMINISTERING
-});
+    ..USUAL
+};
 
-pub(crate) static DELETE: CatalogEntry = RunbookSpec {
+pub(crate) static DELETE: RunbookSpec = RunbookSpec {
     name: "vhost-delete",
     known_as: &["delete_vhost"],
     group: Group::Access,
@@ -57,26 +51,20 @@ pub(crate) static DELETE: CatalogEntry = RunbookSpec {
     details: "The definitions are saved first; the messages are not.",
     args: &[NAME],
     forbids: no_member_runs,
-    ..USUAL
-}
-.requires(Requirements {
-    looks_into: |action| {
-        let vhost = action.vhost().cloned().unwrap_or_default();
-        vec![protection(vhost.0.raw()), Subject::Vhost(vhost)]
+    requires: Requirements {
+        looks_into: |action| {
+            let vhost = action.vhost().cloned().unwrap_or_default();
+            vec![protection(vhost.0.raw()), Subject::Vhost(vhost)]
+        },
+        asks: &[Ask::Of(SourceKind::Connections), Ask::Of(SourceKind::Links)],
+        follow_ups: traffic,
+        ..ADMINISTERING
     },
-    asks: &[Ask::Of(SourceKind::Connections), Ask::Of(SourceKind::Links)],
-    follow_ups: traffic,
-    ..ADMINISTERING
-});
+    ..USUAL
+};
 
 /// The broker deletes the queues one by one.
 const DELETION: Duration = Duration::from_secs(600);
-
-#[derive(serde::Deserialize)]
-struct VhostArgs {
-    #[serde(alias = "vhost")]
-    name: VhostName,
-}
 
 fn page(vhost: &str) -> String {
     format!("{}?disable_stats=true", path(["vhosts", vhost]))
@@ -86,8 +74,7 @@ fn protection(vhost: &str) -> Subject {
     lookup(&page(vhost), &["protected_from_deletion"])
 }
 
-pub(crate) fn create(target: Target<'_>) -> Result<Draft, Refusal> {
-    let VhostArgs { name: shown } = target.action.read()?;
+pub(crate) fn create(target: Target<'_>, shown: &VhostName) -> Result<Draft, Refusal> {
     let name = shown.0.raw();
     let mut checks = changing(target, [name])?;
     let exists = !looked_up(target, &protection(name))
@@ -104,7 +91,6 @@ pub(crate) fn create(target: Target<'_>) -> Result<Draft, Refusal> {
             path: page(name),
             expected: Expected::Present([].into()),
         },
-        replaces: None,
     };
     let effects = if exists {
         vec![Effect::change(format!("nothing: vhost {shown} exists already")).leading()]
@@ -122,8 +108,7 @@ pub(crate) fn create(target: Target<'_>) -> Result<Draft, Refusal> {
         .undone_with(undo))
 }
 
-pub(crate) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
-    let VhostArgs { name: vhost } = target.action.read()?;
+pub(crate) fn delete(target: Target<'_>, vhost: &VhostName) -> Result<Draft, Refusal> {
     let model = target.model;
     let mut checks = changing(target, [vhost.0.raw()])?;
     let rows = looked_up(target, &protection(vhost.0.raw())).map_err(|why| checks.refused(why))?;
@@ -136,10 +121,10 @@ pub(crate) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
             ),
         );
     }
-    let Some(report) = model.vhost_report(&vhost) else {
+    let Some(report) = model.vhost_report(vhost) else {
         let first = "its messages must be counted first: give yourself permissions in it";
         let instead = advice!("{first}, or start it with {}", Runbook::VhostStart.named());
-        return checks.refuse(model.vhost_gap(&vhost), instead);
+        return checks.refuse(model.vhost_gap(vhost), instead);
     };
     let mut queues: Vec<(&QueueName, Option<u64>)> = report
         .queues
@@ -167,7 +152,7 @@ pub(crate) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
             .naming(shares)
     }));
     effects.extend(
-        clients_of(model, None, Some(&vhost))
+        clients_of(model, None, Some(vhost))
             .map(|it| Effect::interruption(format!("{it} will be closed, and cannot come back"))),
     );
     effects.push(Effect::change(
@@ -177,11 +162,11 @@ pub(crate) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
         "any retained MQTT messages, and any in delayed exchanges, are neither counted nor saved",
     ));
     effects.extend(
-        RouteOutlook::new(target, &vhost, Alteration::DeleteVhost)
+        RouteOutlook::new(target, vhost, Alteration::DeleteVhost)
             .unwrap_or_default()
             .effects,
     );
-    let steps = vec![delete_step(target, &vhost)];
+    let steps = vec![delete_step(target, vhost)];
     Ok(checks.plan(target, effects, steps)?.restorable(target.node))
 }
 
@@ -196,7 +181,6 @@ fn delete_step(target: Target<'_>, vhost: &VhostName) -> Step {
             path: page(vhost.0.raw()),
             expected: Expected::Absent([].into()),
         },
-        replaces: None,
     };
     step.at(target)
 }

@@ -8,7 +8,7 @@ use crate::prelude::*;
 use rmqtop_commands::ServerState;
 use rmqtop_model::Shares;
 
-pub(crate) static REBALANCE: CatalogEntry = RunbookSpec {
+pub(crate) static REBALANCE: RunbookSpec = RunbookSpec {
     name: "clients-rebalance",
     known_as: &["close_all_connections"],
     group: Group::Front,
@@ -29,9 +29,9 @@ pub(crate) static REBALANCE: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
+    requires: on_hosts(&[Tool::Ctl]),
     ..USUAL
-}
-.requires(on_hosts(&[Tool::Ctl]));
+};
 
 /// Brokers count their connections every five seconds.
 const DEADLINE: Duration = Duration::from_secs(60);

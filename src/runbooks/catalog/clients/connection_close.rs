@@ -8,7 +8,7 @@ use rmqtop_commands::ApiCall;
 use rmqtop_model::definitions::policy::given_name;
 use rmqtop_model::{ConnectionRow, Page};
 
-pub(crate) static CLOSE: CatalogEntry = RunbookSpec {
+pub(crate) static CLOSE: RunbookSpec = RunbookSpec {
     name: "connection-close",
     known_as: &["close_connection", "close_all_connections"],
     group: Group::Clients,
@@ -64,14 +64,14 @@ pub(crate) static CLOSE: CatalogEntry = RunbookSpec {
         if is_one { Harm::None } else { Harm::Disruption }
     },
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::Connections)],
+        follow_ups,
+        optional_tag: Some((ADMINISTRATOR, "to close the connections of other users")),
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::Connections)],
-    follow_ups,
-    optional_tag: Some((ADMINISTRATOR, "to close the connections of other users")),
-    ..API_ONLY
-});
+};
 
 /// The maximum number of named connections in one run; each gets its own step.
 const MOST: usize = 50;
@@ -199,7 +199,7 @@ fn shared_name<'n>(model: &Model, names: &'n [Shown]) -> Option<&'n Shown> {
 fn follow_ups(Asked { action, model, .. }: Asked<'_>) -> Vec<Fact> {
     let Action::ConnectionClose {
         connections, user, ..
-    } = action.base()
+    } = action
     else {
         return Vec::new();
     };

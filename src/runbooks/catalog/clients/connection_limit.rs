@@ -7,12 +7,12 @@ use crate::effects::effect::Kind;
 use crate::prelude::*;
 use crate::steps::request::{Expected, Proof, RequestStep};
 use rmqtop_commands::broker::api::request::limits_path;
-use rmqtop_commands::{ApiCall, Method, Request, Right};
+use rmqtop_commands::{Method, Request, Right};
 use rmqtop_model::LimitOwner;
 use rmqtop_model::definitions::policy::given_name;
 use serde_json::json;
 
-pub(crate) static LIMIT: CatalogEntry = RunbookSpec {
+pub(crate) static LIMIT: RunbookSpec = RunbookSpec {
     name: "connection-limit",
     known_as: &["set_user_limits", "set_vhost_limits"],
     group: Group::Definitions,
@@ -58,16 +58,16 @@ pub(crate) static LIMIT: CatalogEntry = RunbookSpec {
         if lifts { Harm::None } else { Harm::Disruption }
     },
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Limits),
+            Ask::Of(SourceKind::Connections),
+        ],
+        tags: &[ADMINISTRATOR],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Limits),
-        Ask::Of(SourceKind::Connections),
-    ],
-    tags: &[ADMINISTRATOR],
-    ..API_ONLY
-});
+};
 
 const NONE: &str = "none";
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -95,10 +95,6 @@ pub(crate) fn step(target: Target<'_>, id: &str, owner: &LimitOwner, limit: Opti
         ),
         None => (Method::Delete, Expected::Unset(field)),
     };
-    let released = ApiCall::LimitConnections {
-        owner: owner.clone(),
-        limit,
-    };
     RequestStep {
         id: id.to_owned(),
         title: format!("set the connection limit of {owner} to {}", words(limit)),
@@ -117,7 +113,6 @@ pub(crate) fn step(target: Target<'_>, id: &str, owner: &LimitOwner, limit: Opti
             path: limits_path(owner),
             expected,
         },
-        replaces: Some((released, Question::limit_is(owner, limit))),
     }
     .at(target)
 }

@@ -22,7 +22,7 @@ use broker::Broker;
 use packages::Lack;
 use rmqtop_model::hosts::machine::CLOCK_SLACK;
 
-pub(crate) static BOOTSTRAP: CatalogEntry = RunbookSpec {
+pub(crate) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     name: "bootstrap",
     known_as: &["new cluster"],
     group: Group::Cluster,
@@ -49,28 +49,30 @@ pub(crate) static BOOTSTRAP: CatalogEntry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Broker, Program::Haproxy, Program::Keepalived],
         why: contained::FILES,
-        instead: || "configure the containers where they are defined; then join adds each node".into(),
+        instead: || {
+            "configure the containers where they are defined; then join adds each node".into()
+        },
     }),
     // A host that was just set up may still be starting its broker.
     patience: Duration::from_secs(40),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Contents),
+            Ask::Of(SourceKind::NodeFiles),
+            Ask::Of(SourceKind::Names),
+            Ask::Of(SourceKind::Cookie),
+            Ask::Of(SourceKind::Machine),
+            Ask::Of(SourceKind::Packages),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::ConfigCheck),
+            Ask::Of(SourceKind::Firewall),
+            Ask::Of(SourceKind::Settings),
+            Ask::Of(SourceKind::DirectCanary),
+        ],
+        ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Contents),
-        Ask::Of(SourceKind::NodeFiles),
-        Ask::Of(SourceKind::Names),
-        Ask::Of(SourceKind::Cookie),
-        Ask::Of(SourceKind::Machine),
-        Ask::Of(SourceKind::Packages),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-        Ask::Of(SourceKind::Firewall),
-        Ask::Of(SourceKind::Settings),
-        Ask::Of(SourceKind::DirectCanary),
-    ],
-    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
-});
+};
 
 /// The deadline for steps that take only seconds.
 const SHORT: Duration = Duration::from_secs(60);

@@ -7,7 +7,7 @@ use crate::conditions::judge::front;
 use crate::prelude::*;
 use rmqtop_model::{KeyMatch, Lapse, TlsListener};
 
-pub(crate) static RELOAD: CatalogEntry = RunbookSpec {
+pub(crate) static RELOAD: RunbookSpec = RunbookSpec {
     name: "certificate-reload",
     known_as: &["ssl:clear_pem_cache"],
     words: "load renewed certificates without a restart",
@@ -25,17 +25,17 @@ pub(crate) static RELOAD: CatalogEntry = RunbookSpec {
         ACCEPT_SIDE_EFFECTS,
     ],
     harm: |_| Harm::None,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Certificates),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::ConfigCheck),
+        ],
+        tags: &[],
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Certificates),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-    ],
-    tags: &[],
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 

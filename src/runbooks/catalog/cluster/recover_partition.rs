@@ -8,7 +8,7 @@ use crate::prelude::*;
 use crate::steps::{for_member, rotation};
 use rmqtop_model::UnitState;
 
-pub(crate) static RECOVER_PARTITION: CatalogEntry = RunbookSpec {
+pub(crate) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
     name: "recover-partition",
     known_as: &["partitions", "split brain"],
     words: "end a network partition by trusting one side",
@@ -38,9 +38,9 @@ pub(crate) static RECOVER_PARTITION: CatalogEntry = RunbookSpec {
         asked.model.partitions(asked.now).is_empty().then(none)
     },
     takes_out: true,
+    requires: on_hosts(&[Tool::Ctl, Tool::Service]),
     ..USUAL
-}
-.requires(on_hosts(&[Tool::Ctl, Tool::Service]));
+};
 
 /// The time limit for the remaining members to notice that the others are down.
 const NOTICED: Duration = Duration::from_secs(60);

@@ -3,7 +3,7 @@
 use crate::prelude::*;
 use rmqtop_model::ClusterName;
 
-pub(crate) static RENAME_CLUSTER: CatalogEntry = RunbookSpec {
+pub(crate) static RENAME_CLUSTER: RunbookSpec = RunbookSpec {
     name: "rename-cluster",
     known_as: &["set_cluster_name"],
     words: "rename the cluster",
@@ -22,9 +22,9 @@ pub(crate) static RENAME_CLUSTER: CatalogEntry = RunbookSpec {
     }],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: on_hosts(&[Tool::Ctl]),
     ..USUAL
-}
-.requires(on_hosts(&[Tool::Ctl]));
+};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 

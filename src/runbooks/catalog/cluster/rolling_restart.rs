@@ -15,7 +15,7 @@ use crate::steps::{for_member, rotation};
 use reboot::Machine;
 use rmqtop_commands::QueuesVerb;
 
-pub(crate) static ROLLING_RESTART: CatalogEntry = RunbookSpec {
+pub(crate) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
     name: "rolling-restart",
     known_as: &["systemctl restart, one by one"],
     words: "restart one member at a time, while the others serve",
@@ -51,18 +51,18 @@ pub(crate) static ROLLING_RESTART: CatalogEntry = RunbookSpec {
     forbids: no_member_runs,
     takes_down: Down::Current,
     takes_out: true,
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Maintenance,
+            Ask::Mirrors,
+            Ask::Of(SourceKind::Machine),
+        ],
+        optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
+        ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Upgrade, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Maintenance,
-        Ask::Mirrors,
-        Ask::Of(SourceKind::Machine),
-    ],
-    optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Upgrade, Tool::Queues])
-});
+};
 
 /// The timeout given for `rabbitmq-upgrade await_online_quorum_plus_one` in the upgrade guide.
 const QUORUM_DEADLINE: Duration = Duration::from_secs(600);

@@ -17,7 +17,7 @@ use crate::prelude::*;
 use crate::steps::rotation::BALANCER_DEADLINE;
 use rmqtop_model::UnitState;
 
-pub(crate) static STOP_CLUSTER: CatalogEntry = RunbookSpec {
+pub(crate) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
     name: "stop-cluster",
     known_as: &["systemctl stop, all"],
     words: "stop every member and record the order",
@@ -34,14 +34,14 @@ pub(crate) static STOP_CLUSTER: CatalogEntry = RunbookSpec {
         asked.all_are(&stopped).then(reason)
     },
     takes_down: Down::SoFar,
+    requires: Requirements {
+        asks: &[Ask::Queues],
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues],
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+};
 
-pub(crate) static START_CLUSTER: CatalogEntry = RunbookSpec {
+pub(crate) static START_CLUSTER: RunbookSpec = RunbookSpec {
     name: "start-cluster",
     known_as: &["systemctl start, all"],
     words: "start every member in the right order",
@@ -54,12 +54,12 @@ pub(crate) static START_CLUSTER: CatalogEntry = RunbookSpec {
         asked.all_are(&[NodeState::Running]).then(reason)
     },
     takes_down: Down::All,
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::NodeFiles)],
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::NodeFiles)],
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+};
 
 /// Running the CLI tool offline needs the broker's files.
 const OFFLINE: Outside = Outside {
@@ -72,7 +72,7 @@ const OFFLINE: Outside = Outside {
     },
 };
 
-pub(crate) static FORGET_OFFLINE: CatalogEntry = RunbookSpec {
+pub(crate) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
     name: "forget-offline",
     known_as: &["forget_cluster_node --offline"],
     group: Group::Membership,
@@ -93,18 +93,18 @@ pub(crate) static FORGET_OFFLINE: CatalogEntry = RunbookSpec {
     forbids: a_member_runs,
     takes_down: Down::Current,
     outside: Some(OFFLINE),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::NodeFiles),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+        ],
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::NodeFiles),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-    ],
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+};
 
-pub(crate) static RECOVER_LOST_NODE: CatalogEntry = RunbookSpec {
+pub(crate) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
     name: "recover-lost-node",
     known_as: &["force_boot"],
     words: "continue without members that are lost for good",
@@ -115,23 +115,23 @@ pub(crate) static RECOVER_LOST_NODE: CatalogEntry = RunbookSpec {
     args: &[FENCED, ACCEPT_SIDE_EFFECTS],
     forbids: |asked| a_member_runs(asked).filter(|_| !may_have_lost(asked)),
     takes_down: Down::All,
-    ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::NodeFiles),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-        Ask::Of(SourceKind::Data),
-        Ask::Of(SourceKind::DataSpace),
-    ],
-    // A member lists no queues while it waits for a silent one.
-    follow_ups: |Asked { model, now, .. }| {
-        let (running, members) = model.strength(now);
-        Vec::from_iter((running == members).then_some(Fact::Source(SourceKind::Queues)))
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::NodeFiles),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+            Ask::Of(SourceKind::Data),
+            Ask::Of(SourceKind::DataSpace),
+        ],
+        // A member lists no queues while it waits for a silent one.
+        follow_ups: |Asked { model, now, .. }| {
+            let (running, members) = model.strength(now);
+            Vec::from_iter((running == members).then_some(Fact::Source(SourceKind::Queues)))
+        },
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
     },
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+    ..USUAL
+};
 
 /// What gives up the lost members, as advice.
 fn give_up(model: &Model) -> Advice {

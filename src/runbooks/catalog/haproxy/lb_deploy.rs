@@ -18,7 +18,7 @@ use rmqtop_model::hosts::packages::release;
 use rmqtop_model::{ConfigKind, Feature, FileContent, HaproxyName, Package, RunId, SocketPath};
 use std::net::IpAddr;
 
-pub(crate) static LB_DEPLOY: CatalogEntry = RunbookSpec {
+pub(crate) static LB_DEPLOY: RunbookSpec = RunbookSpec {
     name: "lb-deploy",
     known_as: &["haproxy.cfg"],
     group: Group::Front,
@@ -56,25 +56,31 @@ pub(crate) static LB_DEPLOY: CatalogEntry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Haproxy],
         why: contained::FILES,
-        instead: || advice!(
-            "change haproxy.cfg where it is kept for the container, then reload it: {}; restart \
+        instead: || {
+            advice!(
+                "change haproxy.cfg where it is kept for the container, then reload it: {}; restart \
              it if it copies its files only when it starts, as with Kolla",
-            Runbook::Service.command().placeholder("HOST").word("haproxy").word("reload")
-        ),
+                Runbook::Service
+                    .command()
+                    .placeholder("HOST")
+                    .word("haproxy")
+                    .word("reload")
+            )
+        },
     }),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::ConfigCheck),
+            Ask::Of(SourceKind::Canary),
+            Ask::Of(SourceKind::Settings),
+            Ask::Of(SourceKind::Machine),
+        ],
+        tags: &[],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-        Ask::Of(SourceKind::Canary),
-        Ask::Of(SourceKind::Settings),
-        Ask::Of(SourceKind::Machine),
-    ],
-    tags: &[],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 fn balancers(asking: &Asking<'_>) -> Prompt {
     let hosts = asking

@@ -24,7 +24,7 @@ use rmqtop_commands::ServerState;
 use rmqtop_model::KnownServer;
 use rmqtop_model::definitions::policy::given_name;
 
-pub(crate) static LB_SERVER: CatalogEntry = RunbookSpec {
+pub(crate) static LB_SERVER: RunbookSpec = RunbookSpec {
     name: "lb-server",
     known_as: &["haproxy set server"],
     group: Group::Front,
@@ -119,13 +119,13 @@ pub(crate) static LB_SERVER: CatalogEntry = RunbookSpec {
         let none = || "your configuration names no load balancer".to_owned();
         balancers.next().is_none().then(none)
     },
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::ConfigFiles)],
+        tags: &[],
+        ..on_hosts(&[])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::ConfigFiles)],
-    tags: &[],
-    ..on_hosts(&[])
-});
+};
 
 /// The selected server, on each load balancer.
 fn selected<'m>(asking: &Asking<'m>) -> impl Iterator<Item = KnownServer<'m>> {

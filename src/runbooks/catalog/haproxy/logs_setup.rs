@@ -8,7 +8,7 @@ use crate::templates::logs::{Input, Log, logrotate, rsyslog};
 use crate::templates::{Edit, changes};
 use rmqtop_model::{ConfigKind, FileContent, ServiceName, Stamp};
 
-pub(crate) static LOGS_SETUP: CatalogEntry = RunbookSpec {
+pub(crate) static LOGS_SETUP: RunbookSpec = RunbookSpec {
     name: "logs-setup",
     known_as: &["rsyslog", "logrotate"],
     group: Group::Front,
@@ -39,13 +39,13 @@ pub(crate) static LOGS_SETUP: CatalogEntry = RunbookSpec {
             "set the logging driver of the container; the logs pane shows what it prints".into()
         },
     }),
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::ConfigFiles)],
+        tags: &[],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::ConfigFiles)],
-    tags: &[],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 const HAPROXY: Log = Log {
     program: "haproxy",

@@ -10,7 +10,7 @@ use crate::prelude::*;
 use crate::steps::deploy::settled;
 use rmqtop_model::{ConfigKind, Daemon, UnitState, VipView};
 
-pub(crate) static SERVICE: CatalogEntry = RunbookSpec {
+pub(crate) static SERVICE: RunbookSpec = RunbookSpec {
     name: "service",
     known_as: &[
         "haproxy reload",
@@ -76,18 +76,18 @@ pub(crate) static SERVICE: CatalogEntry = RunbookSpec {
             ServiceOrder::Stop | ServiceOrder::Restart | ServiceOrder::Reload => Harm::Disruption,
         }
     },
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::ConfigCheck),
+            Ask::Of(SourceKind::Machine),
+            Ask::Of(SourceKind::Settings),
+        ],
+        tags: &[],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-        Ask::Of(SourceKind::Machine),
-        Ask::Of(SourceKind::Settings),
-    ],
-    tags: &[],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 /// Longer than an election with the default `advert_int`.
 const ELECTION: Duration = Duration::from_secs(5);

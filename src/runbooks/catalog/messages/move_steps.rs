@@ -288,8 +288,7 @@ impl<'a> Batch<'a> {
                 only: self.only.clone(),
                 taking: amqp_access::taking(part.queue),
                 had: row.figures().messages.unwrap_or(0).max(part.count),
-                keeps_keys: self.outlet == Outlet::Broker
-                    && self.target.action.options().rekey.is_none(),
+                keeps_keys: self.outlet == Outlet::Broker && !self.target.action.rekeys(),
             };
             let (title, proof) = describe(&call);
             let (id, call) = (id(verb, self.parts.len(), place), self.call(part, call));

@@ -20,7 +20,7 @@ use rmqtop_forecast::Contents;
 use rmqtop_forecast::routing::topology;
 use rmqtop_model::{DeleteCondition, Feature, KnownSeries, QueueFigures, Tally};
 
-pub(crate) static PURGE: CatalogEntry = RunbookSpec {
+pub(crate) static PURGE: RunbookSpec = RunbookSpec {
     name: "queue-purge",
     known_as: &["purge_queue"],
     group: Group::Queues,
@@ -28,7 +28,10 @@ pub(crate) static PURGE: CatalogEntry = RunbookSpec {
     details: "By default it deletes all, and a quorum queue also loses its delayed messages and the dead letters that it still holds. \
         Unacknowledged messages stay. Purged messages are not dead-lettered.",
     args: &[
-        Arg { place: Place::Words, ..QUEUES },
+        Arg {
+            place: Place::Words,
+            ..QUEUES
+        },
         policy::VHOST_OF_CHOICE,
         PATTERN,
         MATCH,
@@ -38,22 +41,26 @@ pub(crate) static PURGE: CatalogEntry = RunbookSpec {
         ACCEPT_SIDE_EFFECTS,
     ],
     make: Some(|given| {
-        let (vhost, queues, options) = named_or_matched(given)?;
-        Ok(Action::QueuePurge { vhost, queues }.with(options))
+        let (vhost, queues, removal) = named_or_matched(given)?;
+        Ok(Action::QueuePurge {
+            vhost,
+            queues,
+            removal,
+        })
     }),
     harm: |_| Harm::Loss,
     forbids: |asked| no_member_runs(asked).or_else(|| is_stream(asked)),
     patience: amqp_access::COUNTED_WITHIN,
+    requires: Requirements {
+        looks_into: looked_up,
+        follow_ups,
+        permissions: &[Permission::Read],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    looks_into: looked_up,
-    follow_ups,
-    permissions: &[Permission::Read],
-    ..API_ONLY
-});
+};
 
-pub(crate) static DELETE: CatalogEntry = RunbookSpec {
+pub(crate) static DELETE: RunbookSpec = RunbookSpec {
     name: "queue-delete",
     known_as: &["delete_queue"],
     group: Group::Queues,
@@ -95,24 +102,32 @@ pub(crate) static DELETE: CatalogEntry = RunbookSpec {
             ("if-unused", DeleteCondition::IfUnused),
         ];
         let asked = asked.into_iter().filter(|(key, _)| given.has(key));
-        let (vhost, queues, options) = named_or_matched(given)?;
+        let (vhost, queues, removal) = named_or_matched(given)?;
         Ok(Action::QueueDelete {
             vhost,
             queues,
             only: asked.map(|(_, condition)| condition).collect(),
-        }.with(options))
+            removal,
+        })
     }),
     harm: |_| Harm::Loss,
     forbids: no_member_runs,
     patience: amqp_access::COUNTED_WITHIN,
+    requires: Requirements {
+        looks_into: looked_up,
+        follow_ups: |asked| {
+            [
+                follow_ups(asked),
+                whole_vhosts(asked),
+                rerouting::traffic(asked),
+            ]
+            .concat()
+        },
+        permissions: &[Permission::Configure],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    looks_into: looked_up,
-    follow_ups: |asked| [follow_ups(asked), whole_vhosts(asked), rerouting::traffic(asked)].concat(),
-    permissions: &[Permission::Configure],
-    ..API_ONLY
-});
+};
 
 /// The broker answers when it is done; its statistics follow within seconds.
 pub(super) const DEADLINE: Duration = Duration::from_secs(60);
@@ -186,7 +201,7 @@ pub(crate) fn purge(
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
-    let mut plan = if target.action.options().needs_amqp() {
+    let mut plan = if queue_choice::needs_amqp(target.action) {
         saving_removal::purge(target, (vhost, &queues), consent)
     } else {
         purge_whole(target, vhost, &queues)
@@ -283,7 +298,7 @@ pub(crate) fn delete(
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
-    let mut plan = if target.action.options().needs_amqp() {
+    let mut plan = if queue_choice::needs_amqp(target.action) {
         saving_removal::delete(target, (vhost, &queues), only, consent)
     } else {
         delete_whole(target, vhost, &queues, only, consent).map_err(|refusal| Refusal {

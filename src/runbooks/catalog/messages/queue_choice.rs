@@ -5,7 +5,7 @@ use super::export_file::{SAVE, export_file};
 use super::message_choice::{MATCH, selection};
 use super::move_steps::{Batch, MoveRequest};
 use super::queue_names::{MOST, named};
-use crate::action::{Options, Selection};
+use crate::action::{Removal, Selection};
 use crate::arguments::Answers;
 use crate::arguments::consent::Consent;
 use crate::prelude::*;
@@ -27,25 +27,18 @@ pub(super) const PATTERN: Arg = Arg {
 /// The most queues that a pattern may choose.
 const MOST_MATCHED: usize = 1000;
 
-/// The options that were given, of those that the runbook has.
-pub(super) fn options(given: &Answers) -> Options {
-    let optional = |key: &str| given.has(key).then(|| given.text(key).to_owned());
-    Options {
-        filter: optional(MATCH.key),
-        pattern: optional(PATTERN.key),
-        save: optional(SAVE.key),
-        create: given.has("create"),
-        rekey: optional("rekey"),
-        ..Options::default()
-    }
-}
-
-/// The vhost, the queues that were named, and the options.
+/// The vhost, the queues that were named, and what is taken of them.
 pub(super) fn named_or_matched(
     given: &Answers,
-) -> Result<(VhostName, Vec<QueueName>, Options), Fault> {
-    let ((vhost, queues), mut options) = (named(given)?, options(given));
-    if queues.is_empty() == options.pattern.is_none() {
+) -> Result<(VhostName, Vec<QueueName>, Removal), Fault> {
+    let (vhost, queues) = named(given)?;
+    let mut removal = Removal {
+        filter: given.optional(MATCH.key),
+        pattern: given.optional(PATTERN.key),
+        save: given.optional(SAVE.key),
+        ..Removal::default()
+    };
+    if queues.is_empty() == removal.pattern.is_none() {
         return Err(Fault::new(
             "queues",
             "name the queues, or give --pattern instead",
@@ -53,22 +46,23 @@ pub(super) fn named_or_matched(
     }
     if given.has("limit") || given.has("only") {
         let Selection { limit, only } = selection(given)?;
-        if !only.is_empty() && options.pattern.is_some() {
+        if !only.is_empty() && removal.pattern.is_some() {
             return Err(Fault::new("only", "--only takes messages of one queue"));
         }
-        (options.limit, options.only) = ((limit > 0).then_some(limit), only);
+        removal.limit = (limit > 0).then_some(limit);
+        removal.only = only;
     }
-    Ok((vhost, queues, options))
+    Ok((vhost, queues, removal))
 }
 
-impl Options {
-    /// Whether messages are taken one by one.
-    pub(super) fn needs_amqp(&self) -> bool {
-        self.filter.is_some()
-            || self.save.is_some()
-            || self.limit.is_some()
-            || !self.only.is_empty()
-    }
+/// Whether messages are taken one by one.
+pub(super) fn needs_amqp(action: &Action) -> bool {
+    action.removal().is_some_and(|removal| {
+        removal.filter.is_some()
+            || removal.save.is_some()
+            || removal.limit.is_some()
+            || !removal.only.is_empty()
+    })
 }
 
 /// The queues that match, and those of them that nobody else may change or that a migration needs.
@@ -103,12 +97,14 @@ fn matched(
 }
 
 pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
-    let options = action.options();
-    let mut facts = Vec::from_iter(options.save.clone().map(Fact::NewFile));
-    if options.needs_amqp() {
+    let Some(removal) = action.removal() else {
+        return Vec::new();
+    };
+    let mut facts = Vec::from_iter(removal.save.clone().map(Fact::NewFile));
+    if needs_amqp(action) {
         facts.extend([SourceKind::OperatorPolicies, SourceKind::Settings].map(Fact::Source));
     }
-    if let Some((vhost, pattern)) = action.vhost().zip(options.pattern.as_deref()) {
+    if let Some((vhost, pattern)) = action.vhost().zip(removal.pattern.as_deref()) {
         facts.push(Fact::Source(SourceKind::Queues));
         let [chosen, _] = matched(model, (vhost, pattern), now).unwrap_or_default();
         let few = chosen.iter().filter(|_| chosen.len() <= MOST);
@@ -122,14 +118,14 @@ pub(super) fn queues(
     target: Target<'_>,
     vhost: &VhostName,
 ) -> Result<(Vec<QueueName>, Option<Effect>), Refusal> {
-    let (options, mut checks) = (target.action.options(), Checks::new(target.action));
-    let Some(pattern) = &options.pattern else {
+    let mut checks = Checks::new(target.action);
+    let Some(pattern) = target.action.queue_pattern() else {
         return Ok((target.action.source_queues().to_vec(), None));
     };
     let found = matched(target.model, (vhost, pattern), target.now);
     let [chosen, spared] =
         found.map_err(|why| checks.refused(format!("the queues are not known: {why}")))?;
-    let most = if options.needs_amqp() {
+    let most = if needs_amqp(target.action) {
         MOST
     } else {
         MOST_MATCHED
@@ -167,21 +163,21 @@ pub(super) fn batch<'a>(
     (vhost, queues): (&VhostName, &[QueueName]),
     consent: Consent,
 ) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refusal> {
-    let options = target.action.options();
-    let file = options
+    let removal = target.action.removal().cloned().unwrap_or_default();
+    let file = removal
         .save
         .as_ref()
         .map(|_| export_file(target, &mut Checks::new(target.action)));
     let file = file.transpose()?;
     let which = Selection {
-        limit: options.limit.unwrap_or(0),
-        only: options.only.clone(),
+        limit: removal.limit.unwrap_or(0),
+        only: removal.only.clone(),
     };
     let request = MoveRequest {
         vhost,
         queues,
         which: &which,
-        filter: options.filter.as_deref(),
+        filter: target.action.filter(),
         outlet: file.clone().map_or(Outlet::Nowhere, Outlet::File),
     };
     let (checks, batch) = Batch::of(target, topology, request, consent)?;

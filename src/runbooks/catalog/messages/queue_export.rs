@@ -12,7 +12,7 @@ use crate::prelude::*;
 use rmqtop_commands::Outlet;
 use rmqtop_forecast::routing::topology;
 
-pub(crate) static EXPORT: CatalogEntry = RunbookSpec {
+pub(crate) static EXPORT: RunbookSpec = RunbookSpec {
     name: "queue-export",
     known_as: &["dump"],
     group: Group::Queues,
@@ -67,21 +67,21 @@ pub(crate) static EXPORT: CatalogEntry = RunbookSpec {
     },
     forbids: no_member_runs,
     patience: amqp_access::COUNTED_WITHIN,
-    ..USUAL
-}
-.requires(Requirements {
-    asks: amqp_access::ASKS,
-    looks_into: queue_names::looked_up,
-    follow_ups: |asked| {
-        let Action::QueueExport { output, .. } = asked.action else {
-            return Vec::new();
-        };
-        vec![Fact::NewFile(output.raw().to_owned())]
+    requires: Requirements {
+        asks: amqp_access::ASKS,
+        looks_into: queue_names::looked_up,
+        follow_ups: |asked| {
+            let Action::QueueExport { output, .. } = asked.action else {
+                return Vec::new();
+            };
+            vec![Fact::NewFile(output.raw().to_owned())]
+        },
+        uses_amqp: true,
+        permissions: &[Permission::Read],
+        ..API_ONLY
     },
-    uses_amqp: true,
-    permissions: &[Permission::Read],
-    ..API_ONLY
-});
+    ..USUAL
+};
 
 pub(crate) fn plan(
     target: Target<'_>,

@@ -15,7 +15,7 @@ use rmqtop_forecast::{Load, Outcome, Topology};
 use rmqtop_model::definitions::policy::given_name;
 use rmqtop_model::{ExportSummary, Exported};
 
-pub(crate) static IMPORT: CatalogEntry = RunbookSpec {
+pub(crate) static IMPORT: RunbookSpec = RunbookSpec {
     name: "queue-import",
     group: Group::Queues,
     words: "publish the messages of an export to a queue",
@@ -56,28 +56,30 @@ pub(crate) static IMPORT: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
-    ..USUAL
-}
-.requires(Requirements {
-    asks: amqp_access::ASKS,
-    looks_into: queue_names::looked_up,
-    follow_ups: |asked| {
-        let Action::QueueImport { file, .. } = asked.action.base() else {
-            return Vec::new();
-        };
-        let mut facts = whole_vhosts(asked);
-        facts.push(Fact::MessageFile(file.raw().to_owned()));
-        let file = asked.model.message_file.iter().flatten();
-        let mut largest = file.flat_map(|it| it.queues.values()).filter_map(|it| it.largest);
-        if largest.any(|it| it.bytes > SMALL) {
-            facts.push(Fact::Source(SourceKind::NodeRelease));
-        }
-        facts
+    requires: Requirements {
+        asks: amqp_access::ASKS,
+        looks_into: queue_names::looked_up,
+        follow_ups: |asked| {
+            let Action::QueueImport { file, .. } = asked.action else {
+                return Vec::new();
+            };
+            let mut facts = whole_vhosts(asked);
+            facts.push(Fact::MessageFile(file.raw().to_owned()));
+            let file = asked.model.message_file.iter().flatten();
+            let mut largest = file
+                .flat_map(|it| it.queues.values())
+                .filter_map(|it| it.largest);
+            if largest.any(|it| it.bytes > SMALL) {
+                facts.push(Fact::Source(SourceKind::NodeRelease));
+            }
+            facts
+        },
+        uses_amqp: true,
+        permissions: &[Permission::Write],
+        ..API_ONLY
     },
-    uses_amqp: true,
-    permissions: &[Permission::Write],
-    ..API_ONLY
-});
+    ..USUAL
+};
 
 const DEADLINE: Duration = Duration::from_hours(24);
 /// For smaller bodies, asking the members for their size limit is not worth its second. The run tries it anyway.
@@ -197,7 +199,7 @@ fn call(
                 is_quorum: false,
             },
             had: 0,
-            keeps_keys: action.options().rekey.is_none(),
+            keeps_keys: !action.rekeys(),
         },
         path: summary.path.clone(),
         digest: summary.digest.clone(),

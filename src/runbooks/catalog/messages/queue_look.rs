@@ -17,7 +17,7 @@ use rmqtop_forecast::loss::transfer::PAST_LIMIT;
 use rmqtop_forecast::routing::topology;
 use rmqtop_model::{QueueKind, QueueRow, Start};
 
-pub(crate) static LOOK: CatalogEntry = RunbookSpec {
+pub(crate) static LOOK: RunbookSpec = RunbookSpec {
     name: "queue-look",
     known_as: &["get_messages", "peek", "browse"],
     group: Group::Queues,
@@ -64,15 +64,15 @@ pub(crate) static LOOK: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: amqp_access::ASKS,
+        looks_into: queue_names::looked_up,
+        uses_amqp: true,
+        permissions: &[Permission::Read],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: amqp_access::ASKS,
-    looks_into: queue_names::looked_up,
-    uses_amqp: true,
-    permissions: &[Permission::Read],
-    ..API_ONLY
-});
+};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 /// More messages are fetched as in a search, which watches the broker's memory and can be stopped.
@@ -86,16 +86,18 @@ pub(crate) fn plan(
     from: Start,
     consent: Consent,
 ) -> Result<Draft, Refusal> {
-    let (queues, options) = (target.action.source_queues(), target.action.options());
+    let queues = target.action.source_queues();
     let name = queues
         .first()
         .ok_or_else(|| Checks::new(target.action).refused("it names no queue"))?;
     let row = target.model.queue_row(&Subject::queue(vhost, name));
-    if options.filter.is_some() || (limit > AT_ONCE && !row.is_some_and(QueueRow::is_stream)) {
+    if target.action.filter().is_some()
+        || (limit > AT_ONCE && !row.is_some_and(QueueRow::is_stream))
+    {
         return search(
             target,
             (vhost, name),
-            (options.filter.as_deref(), limit),
+            (target.action.filter(), limit),
             consent,
         );
     }

@@ -4,7 +4,6 @@
 use super::amqp_access;
 use super::message_choice::{LIMIT, MATCH, ONLY, selection};
 use super::move_steps::{Batch, MoveRequest};
-use super::queue_choice::options;
 use super::queue_names::{self, QUEUES, named};
 use super::target_queue::{CREATE, REKEY, TO, TargetQueue, key_effect};
 use crate::action::Selection;
@@ -15,7 +14,7 @@ use rmqtop_commands::{Destination, Outlet};
 use rmqtop_forecast::Queue;
 use rmqtop_forecast::routing::topology;
 
-pub(crate) static MOVE: CatalogEntry = RunbookSpec {
+pub(crate) static MOVE: RunbookSpec = RunbookSpec {
     name: "queue-move",
     known_as: &["declare_shovel"],
     group: Group::Queues,
@@ -47,25 +46,28 @@ pub(crate) static MOVE: CatalogEntry = RunbookSpec {
             queues,
             to,
             which: selection(given)?,
-        }.with(options(given)))
+            filter: given.optional(MATCH.key),
+            create: given.flag("create"),
+            rekey: given.flag("rekey"),
+        })
     }),
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
     patience: amqp_access::COUNTED_WITHIN,
+    requires: Requirements {
+        asks: amqp_access::ASKS,
+        looks_into: queue_names::looked_up,
+        // A routing key may be the name of any queue.
+        follow_ups: whole_vhosts,
+        uses_amqp: true,
+        permissions: &[Permission::Write, Permission::Read],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: amqp_access::ASKS,
-    looks_into: queue_names::looked_up,
-    // A routing key may be the name of any queue.
-    follow_ups: whole_vhosts,
-    uses_amqp: true,
-    permissions: &[Permission::Write, Permission::Read],
-    ..API_ONLY
-});
+};
 
 fn routing_key(action: &Action, to: &QueueName, sink: Option<&Queue>) -> Effect {
-    if action.options().rekey.is_none() {
+    if !action.rekeys() {
         return key_effect(action);
     }
     let unless = match sink.and_then(|queue| queue.settings.dead_letter.as_ref()) {
@@ -109,13 +111,13 @@ pub(crate) fn plan(
     which: &Selection,
     consent: Consent,
 ) -> Result<Draft, Refusal> {
-    let (from, options) = (target.action.source_queues(), target.action.options());
+    let from = target.action.source_queues();
     let sources = topology::of_vhost(target.model, vhost, from, target.now);
     let request = MoveRequest {
         vhost,
         queues: from,
         which,
-        filter: options.filter.as_deref(),
+        filter: target.action.filter(),
         outlet: Outlet::Broker,
     };
     let (mut checks, batch) = Batch::of(target, &sources, request, consent)?;
@@ -126,7 +128,7 @@ pub(crate) fn plan(
     let kind = from
         .first()
         .and_then(|it| sources.queue(it)?.row.queue_type.clone());
-    let kind = options.create.then(|| kind.unwrap_or(QueueType::Classic));
+    let kind = creates_target(target.action).then(|| kind.unwrap_or(QueueType::Classic));
     let mut topology = topology::of_vhost(target.model, vhost, from.iter().chain([to]), target.now);
     let receiver = TargetQueue::of(target, &mut checks, &mut topology, (vhost, to), kind)?;
     let sink = topology.queue(to);
@@ -139,10 +141,8 @@ pub(crate) fn plan(
     let outcome = receiver.weigh(&mut checks, &topology, (batch.load(), instead), consent)?;
     let mut has = sink.and_then(|it| it.row.figures().messages).unwrap_or(0);
     let mut steps = Vec::from_iter(receiver.step(target, &mut checks)?);
-    let (scope, accepted) = (
-        receiver.scope(&topology),
-        consent::queues(outcome.misfits()),
-    );
+    let scope = receiver.scope(&topology);
+    let accepted = consent::queues(outcome.misfits());
     steps.extend(batch.steps(
         &mut checks,
         "move",
@@ -152,7 +152,7 @@ pub(crate) fn plan(
             let (from, messages) = (&call.from, count(call.count, "message"));
             let proof = Question::queue_moved(vhost, from, to, call.count, (call.had, has));
             has += call.count;
-            match options.filter {
+            match target.action.filter() {
                 Some(_) => (
                     format!("move the matching messages from {from} to {to}"),
                     Question::queue_served(vhost, from),
@@ -168,4 +168,14 @@ pub(crate) fn plan(
         batch.caveats(),
     ];
     checks.plan(target, effects.concat(), steps)
+}
+
+fn creates_target(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::QueueMove {
+            create: Some(_),
+            ..
+        }
+    )
 }

@@ -7,7 +7,7 @@ use rmqtop_model::definitions::policy::given_name;
 /// The queues that an action names.
 pub(crate) fn looked_up(action: &Action) -> Vec<Subject> {
     let mut queues = action.source_queues().to_vec();
-    if let Action::QueueMove { to, .. } | Action::QueueImport { to, .. } = action.base() {
+    if let Action::QueueMove { to, .. } | Action::QueueImport { to, .. } = action {
         queues.push(to.clone());
     }
     let each = queues

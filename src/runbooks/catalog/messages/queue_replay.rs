@@ -4,7 +4,6 @@
 use super::amqp_access;
 use super::message_choice::{LIMIT, MATCH, ONLY, selection};
 use super::move_steps::{Batch, MoveRequest};
-use super::queue_choice::options;
 use super::queue_names::{self, QUEUES, named};
 use super::target_queue::{REKEY, key_effect};
 use crate::action::{ReplayInto, Selection};
@@ -16,7 +15,7 @@ use rmqtop_commands::{Destination, Outlet};
 use rmqtop_forecast::routing::topology;
 use rmqtop_forecast::{Audience, Fate, Load, Outcome, Queue, Topology};
 
-pub(crate) static REPLAY: CatalogEntry = RunbookSpec {
+pub(crate) static REPLAY: RunbookSpec = RunbookSpec {
     name: "queue-replay",
     group: Group::Queues,
     words: "republish dead letters to where they came from",
@@ -29,7 +28,10 @@ pub(crate) static REPLAY: CatalogEntry = RunbookSpec {
             key: "into",
             takes: Takes::OneOf(&[
                 ("queue", "only the queue that first dead-lettered each"),
-                ("exchange", "the original exchange, and so every queue bound with its key"),
+                (
+                    "exchange",
+                    "the original exchange, and so every queue bound with its key",
+                ),
             ]),
             value: "PLACE",
             help: "only the queue that first dead-lettered each, or the exchange where it was first published",
@@ -50,21 +52,23 @@ pub(crate) static REPLAY: CatalogEntry = RunbookSpec {
             queues,
             into,
             which: selection(given)?,
-        }.with(options(given)))
+            filter: given.optional(MATCH.key),
+            rekey: given.flag("rekey"),
+        })
     }),
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
     patience: amqp_access::COUNTED_WITHIN,
+    requires: Requirements {
+        asks: amqp_access::ASKS,
+        looks_into: queue_names::looked_up,
+        follow_ups: whole_vhosts,
+        uses_amqp: true,
+        permissions: &[Permission::Write, Permission::Read],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: amqp_access::ASKS,
-    looks_into: queue_names::looked_up,
-    follow_ups: whole_vhosts,
-    uses_amqp: true,
-    permissions: &[Permission::Write, Permission::Read],
-    ..API_ONLY
-});
+};
 
 /// How many of the queues that dead-letter into the source are judged; the run watches them all.
 const JUDGED: usize = 200;
@@ -104,10 +108,10 @@ pub(crate) fn plan(
     which: &Selection,
     consent: Consent,
 ) -> Result<Draft, Refusal> {
-    let (queues, options) = (target.action.source_queues(), target.action.options());
+    let queues = target.action.source_queues();
     let (topology, filter) = (
         topology::of_vhost(target.model, vhost, queues, target.now),
-        options.filter.as_deref(),
+        target.action.filter(),
     );
     let request = MoveRequest {
         vhost,

@@ -49,7 +49,7 @@ pub(super) const REKEY: Arg = Arg {
 
 /// What a replay or an import does with a routing key that needs a temporary exchange.
 pub(super) fn key_effect(action: &Action) -> Effect {
-    if action.options().rekey.is_some() {
+    if action.rekeys() {
         Effect::change(
             "without the permission to declare an exchange, a message loses CC, and may get its queue's name as \
              its routing key",

@@ -6,7 +6,7 @@ use crate::prelude::*;
 use rmqtop_model::text::format;
 use rmqtop_model::{Alarm, AlarmLimit, AlarmResource};
 
-pub(crate) static ALARM_RELIEF: CatalogEntry = RunbookSpec {
+pub(crate) static ALARM_RELIEF: RunbookSpec = RunbookSpec {
     name: "alarm-relief",
     known_as: &["set_vm_memory_high_watermark", "set_disk_free_limit"],
     group: Group::Alarms,
@@ -47,9 +47,9 @@ pub(crate) static ALARM_RELIEF: CatalogEntry = RunbookSpec {
         let none = || "it has no memory or disk alarm".to_owned();
         (!alarms.iter().any(is_its)).then(none)
     },
+    requires: on_hosts(&[Tool::Ctl]),
     ..USUAL
-}
-.requires(on_hosts(&[Tool::Ctl]));
+};
 
 /// The broker re-evaluates alarms every few seconds; its statistics lag by up to five seconds.
 const DEADLINE: Duration = Duration::from_secs(60);

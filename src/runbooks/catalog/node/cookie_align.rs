@@ -6,7 +6,7 @@
 use crate::prelude::*;
 use rmqtop_commands::CookieVerb;
 
-pub(crate) static COOKIE_ALIGN: CatalogEntry = RunbookSpec {
+pub(crate) static COOKIE_ALIGN: RunbookSpec = RunbookSpec {
     name: "cookie-align",
     known_as: &[".erlang.cookie"],
     words: "give stopped nodes the Erlang cookie of the members",
@@ -32,12 +32,12 @@ pub(crate) static COOKIE_ALIGN: CatalogEntry = RunbookSpec {
             "give all containers the same cookie where they are defined, and recreate them".into()
         },
     }),
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::NodeStatus), Ask::Of(SourceKind::Cookie)],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::NodeStatus), Ask::Of(SourceKind::Cookie)],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 fn stopped(asking: &Asking<'_>) -> Prompt {
     let runs = |choice: &Choice| choice.note == NodeState::Running.words();

@@ -20,7 +20,7 @@ const TO: Arg = Arg {
     ..OPTION
 };
 
-pub(crate) static JOIN: CatalogEntry = RunbookSpec {
+pub(crate) static JOIN: RunbookSpec = RunbookSpec {
     name: "join",
     known_as: &["join_cluster"],
     group: Group::Membership,
@@ -51,23 +51,23 @@ pub(crate) static JOIN: CatalogEntry = RunbookSpec {
         no_ram.or_else(|| is_member.then(|| "it is already a member".to_owned()))
     },
     takes_down: Down::Current,
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Of(SourceKind::NodeStatus),
+            Ask::Of(SourceKind::Names),
+            Ask::Of(SourceKind::Cookie),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+            Ask::Mirrors,
+        ],
+        optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
+        ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Of(SourceKind::NodeStatus),
-        Ask::Of(SourceKind::Names),
-        Ask::Of(SourceKind::Cookie),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-        Ask::Mirrors,
-    ],
-    optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
-});
+};
 
-pub(crate) static REJOIN: CatalogEntry = RunbookSpec {
+pub(crate) static REJOIN: RunbookSpec = RunbookSpec {
     name: "rejoin",
     known_as: &["join_cluster again"],
     group: Group::Membership,
@@ -90,24 +90,24 @@ pub(crate) static REJOIN: CatalogEntry = RunbookSpec {
         NodeState::Restarting,
     ],
     takes_down: Down::Current,
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Of(SourceKind::NodeStatus),
+            // A node that cannot boot starts with an empty disk.
+            Ask::Of(SourceKind::NodeFiles),
+            Ask::Of(SourceKind::Names),
+            Ask::Of(SourceKind::Cookie),
+            Ask::Of(SourceKind::Data),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+            Ask::Mirrors,
+        ],
+        optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
+        ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Of(SourceKind::NodeStatus),
-        // A node that cannot boot starts with an empty disk.
-        Ask::Of(SourceKind::NodeFiles),
-        Ask::Of(SourceKind::Names),
-        Ask::Of(SourceKind::Cookie),
-        Ask::Of(SourceKind::Data),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-        Ask::Mirrors,
-    ],
-    optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
-});
+};
 
 const JOIN_DEADLINE: Duration = Duration::from_secs(300);
 /// A virtual host starts with its node; large ones must read their message stores.

@@ -14,7 +14,7 @@ use rmqtop_commands::Forgotten;
 use rmqtop_forecast::outage::impact;
 use rmqtop_model::{Feature, MetadataStore};
 
-pub(crate) static LEAVE: CatalogEntry = RunbookSpec {
+pub(crate) static LEAVE: RunbookSpec = RunbookSpec {
     name: "leave",
     known_as: &["reset"],
     group: Group::Membership,
@@ -25,21 +25,21 @@ pub(crate) static LEAVE: CatalogEntry = RunbookSpec {
     takes_down: Down::Current,
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::ClosedApi,
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+        ],
+        // For the way back after an interruption.
+        optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
+        ..on_hosts(&[Tool::Ctl, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::ClosedApi,
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-    ],
-    // For the way back after an interruption.
-    optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Queues])
-});
+};
 
-pub(crate) static FORGET: CatalogEntry = RunbookSpec {
+pub(crate) static FORGET: RunbookSpec = RunbookSpec {
     name: "forget",
     known_as: &["forget_cluster_node"],
     group: Group::Membership,
@@ -60,19 +60,19 @@ pub(crate) static FORGET: CatalogEntry = RunbookSpec {
     forbids: is_forgotten,
     takes_down: Down::Current,
     takes_out: true,
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::ClosedApi,
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+        ],
+        // For the way back after an interruption.
+        optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
+        ..on_hosts(&[Tool::Ctl, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::ClosedApi,
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-    ],
-    // For the way back after an interruption.
-    optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Queues])
-});
+};
 
 /// A reset deletes the files of every queue, one by one.
 const RESET_DEADLINE: Duration = Duration::from_secs(300);

@@ -8,7 +8,7 @@ use crate::prelude::*;
 use crate::spec::lacks_ram;
 use crate::steps::rotation;
 
-pub(crate) static NODE_TYPE: CatalogEntry = RunbookSpec {
+pub(crate) static NODE_TYPE: RunbookSpec = RunbookSpec {
     name: "node-type",
     known_as: &["change_cluster_node_type"],
     group: Group::Membership,
@@ -33,13 +33,13 @@ pub(crate) static NODE_TYPE: CatalogEntry = RunbookSpec {
     forbids: lacks_ram,
     takes_down: Down::Current,
     takes_out: true,
+    requires: Requirements {
+        asks: &[Ask::Queues, Ask::ClosedApi, Ask::Mirrors],
+        optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
+        ..on_hosts(&[Tool::Ctl, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Mirrors],
-    optional_tag: Some((ADMINISTRATOR, "to synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Queues])
-});
+};
 
 /// Preselects the type that the node does not have.
 fn becomes(asking: &Asking<'_>) -> Prompt {

@@ -8,7 +8,7 @@ use crate::effects::blast;
 use crate::prelude::*;
 use crate::steps::rotation;
 
-pub(crate) static RESTART_APP: CatalogEntry = RunbookSpec {
+pub(crate) static RESTART_APP: RunbookSpec = RunbookSpec {
     name: "restart-app",
     group: Group::Application,
     words: "stop and start the RabbitMQ application",
@@ -16,14 +16,14 @@ pub(crate) static RESTART_APP: CatalogEntry = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    requires: Requirements {
+        asks: &[Ask::Queues, Ask::ClosedApi, Ask::Drained],
+        ..on_hosts(&[Tool::Ctl])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Drained],
-    ..on_hosts(&[Tool::Ctl])
-});
+};
 
-pub(crate) static STOP_APP: CatalogEntry = RunbookSpec {
+pub(crate) static STOP_APP: RunbookSpec = RunbookSpec {
     name: "stop-app",
     known_as: &["stop_app"],
     group: Group::Application,
@@ -32,28 +32,28 @@ pub(crate) static STOP_APP: CatalogEntry = RunbookSpec {
     begins: &[NodeState::Running],
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    requires: Requirements {
+        asks: &[Ask::Queues, Ask::ClosedApi],
+        ..on_hosts(&[Tool::Ctl])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues, Ask::ClosedApi],
-    ..on_hosts(&[Tool::Ctl])
-});
+};
 
-pub(crate) static START_APP: CatalogEntry = RunbookSpec {
+pub(crate) static START_APP: RunbookSpec = RunbookSpec {
     name: "start-app",
     known_as: &["start_app"],
     group: Group::Application,
     words: "start the RabbitMQ application",
     harm: |_| Harm::None,
     begins: &[NodeState::AppStopped],
+    requires: Requirements {
+        asks: &[Ask::Drained],
+        ..on_hosts(&[Tool::Ctl])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Drained],
-    ..on_hosts(&[Tool::Ctl])
-});
+};
 
-pub(crate) static START_NODE: CatalogEntry = RunbookSpec {
+pub(crate) static START_NODE: RunbookSpec = RunbookSpec {
     name: "start-node",
     known_as: &["systemctl start"],
     group: Group::Service,
@@ -64,14 +64,14 @@ pub(crate) static START_NODE: CatalogEntry = RunbookSpec {
     harm: |_| Harm::None,
     begins: &[NodeState::Down, NodeState::Restarting],
     takes_down: Down::Current,
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::Data), Ask::Drained],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::Data), Ask::Drained],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
-pub(crate) static STOP_NODE: CatalogEntry = RunbookSpec {
+pub(crate) static STOP_NODE: RunbookSpec = RunbookSpec {
     name: "stop-node",
     known_as: &["systemctl stop", "shutdown", "kill"],
     group: Group::Service,
@@ -106,14 +106,14 @@ pub(crate) static STOP_NODE: CatalogEntry = RunbookSpec {
     ],
     takes_down: Down::Current,
     takes_out: true,
+    requires: Requirements {
+        asks: &[Ask::Queues, Ask::ClosedApi],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues, Ask::ClosedApi],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
-pub(crate) static RESTART_NODE: CatalogEntry = RunbookSpec {
+pub(crate) static RESTART_NODE: RunbookSpec = RunbookSpec {
     name: "restart-node",
     known_as: &["systemctl restart"],
     group: Group::Service,
@@ -123,19 +123,19 @@ pub(crate) static RESTART_NODE: CatalogEntry = RunbookSpec {
     takes_down: Down::Current,
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::ClosedApi,
+            Ask::Of(SourceKind::Data),
+            Ask::Drained,
+        ],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::ClosedApi,
-        Ask::Of(SourceKind::Data),
-        Ask::Drained,
-    ],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
-pub(crate) static DRAIN: CatalogEntry = RunbookSpec {
+pub(crate) static DRAIN: RunbookSpec = RunbookSpec {
     name: "drain",
     known_as: &["rabbitmq-upgrade drain"],
     group: Group::Service,
@@ -144,26 +144,26 @@ pub(crate) static DRAIN: CatalogEntry = RunbookSpec {
     begins: &[NodeState::Running],
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    requires: Requirements {
+        asks: &[Ask::Queues, Ask::Maintenance],
+        ..on_hosts(&[Tool::Upgrade])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues, Ask::Maintenance],
-    ..on_hosts(&[Tool::Upgrade])
-});
+};
 
-pub(crate) static REVIVE: CatalogEntry = RunbookSpec {
+pub(crate) static REVIVE: RunbookSpec = RunbookSpec {
     name: "revive",
     known_as: &["rabbitmq-upgrade revive"],
     group: Group::Service,
     words: "end maintenance mode",
     harm: |_| Harm::None,
     begins: &[NodeState::Running],
+    requires: Requirements {
+        asks: &[Ask::Maintenance, Ask::Drained],
+        ..on_hosts(&[Tool::Upgrade])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Maintenance, Ask::Drained],
-    ..on_hosts(&[Tool::Upgrade])
-});
+};
 
 /// Prompts for how to stop a node only if it is not running; a running node stops on request.
 fn manner(asking: &Asking<'_>) -> Prompt {

@@ -7,7 +7,7 @@ use crate::prelude::*;
 use crate::steps::rotation::{Servers, file};
 use rmqtop_model::{DataPath, DataState, Stamp};
 
-pub(crate) static WIPE: CatalogEntry = RunbookSpec {
+pub(crate) static WIPE: RunbookSpec = RunbookSpec {
     name: "wipe",
     known_as: &["force_reset", "rm -r mnesia"],
     group: Group::Membership,
@@ -28,19 +28,19 @@ pub(crate) static WIPE: CatalogEntry = RunbookSpec {
         instead: disk::volume_by_hand,
     }),
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Of(SourceKind::NodeStatus),
+            Ask::Of(SourceKind::Contents),
+            Ask::Of(SourceKind::Data),
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::TakenOut,
+        ],
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Of(SourceKind::NodeStatus),
-        Ask::Of(SourceKind::Contents),
-        Ask::Of(SourceKind::Data),
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::TakenOut,
-    ],
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+};
 
 /// Renaming a directory does not depend on its contents.
 const DEADLINE: Duration = Duration::from_secs(60);

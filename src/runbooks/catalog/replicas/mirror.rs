@@ -12,7 +12,7 @@ use rmqtop_commands::ApiCall;
 use rmqtop_commands::shell::argv::quoted;
 use rmqtop_model::definitions::policy::given_name;
 
-pub(crate) static MAJORITY: CatalogEntry = RunbookSpec {
+pub(crate) static MAJORITY: RunbookSpec = RunbookSpec {
     name: "mirror-majority",
     known_as: &["set_policy ha-mode exactly"],
     group: Group::Policies,
@@ -33,20 +33,20 @@ pub(crate) static MAJORITY: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: |asked| lacks_mirrors(asked.model, asked.now),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Links),
+            Ask::Queues,
+            Ask::Of(SourceKind::OperatorPolicies),
+        ],
+        follow_ups,
+        tags: &[POLICYMAKER, MONITORING],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Links),
-        Ask::Queues,
-        Ask::Of(SourceKind::OperatorPolicies),
-    ],
-    follow_ups,
-    tags: &[POLICYMAKER, MONITORING],
-    ..API_ONLY
-});
+};
 
-pub(crate) static SYNC: CatalogEntry = RunbookSpec {
+pub(crate) static SYNC: RunbookSpec = RunbookSpec {
     name: "mirror-sync",
     known_as: &["sync_queue"],
     group: Group::Policies,
@@ -66,13 +66,13 @@ pub(crate) static SYNC: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: |asked| lacks_mirrors(asked.model, asked.now),
+    requires: Requirements {
+        asks: &[Ask::Queues],
+        tags: &[SYNCHRONISER],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues],
-    tags: &[SYNCHRONISER],
-    ..API_ONLY
-});
+};
 
 fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
     let Action::MirrorMajority { vhost, pattern } = asked.action else {

@@ -7,7 +7,7 @@ use rmqtop_commands::{Growth, QueuesVerb};
 use rmqtop_forecast::outage::impact;
 use rmqtop_model::Feature;
 
-pub(crate) static GROW: CatalogEntry = RunbookSpec {
+pub(crate) static GROW: RunbookSpec = RunbookSpec {
     name: "quorum-grow",
     known_as: &["rabbitmq-queues grow"],
     group: Group::Replicas,
@@ -15,27 +15,27 @@ pub(crate) static GROW: CatalogEntry = RunbookSpec {
     details: "Every quorum queue and stream gets a replica there. It also restores the member's place in the stream coordinator.",
     harm: |_| Harm::None,
     begins: &[NodeState::Running],
+    requires: Requirements {
+        asks: &[Ask::Queues, Ask::Of(SourceKind::Streams)],
+        ..on_hosts(&[Tool::Ctl, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues, Ask::Of(SourceKind::Streams)],
-    ..on_hosts(&[Tool::Ctl, Tool::Queues])
-});
+};
 
-pub(crate) static SHRINK: CatalogEntry = RunbookSpec {
+pub(crate) static SHRINK: RunbookSpec = RunbookSpec {
     name: "quorum-shrink",
     known_as: &["rabbitmq-queues shrink"],
     group: Group::Replicas,
     words: "remove all quorum queue replicas from a member",
     harm: |_| Harm::Disruption,
+    requires: Requirements {
+        asks: &[Ask::Queues],
+        ..on_hosts(&[Tool::Ctl, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues],
-    ..on_hosts(&[Tool::Ctl, Tool::Queues])
-});
+};
 
-pub(crate) static REBALANCE: CatalogEntry = RunbookSpec {
+pub(crate) static REBALANCE: RunbookSpec = RunbookSpec {
     name: "rebalance",
     known_as: &["rabbitmq-queues rebalance"],
     words: "spread the leaders of replicated queues",
@@ -43,12 +43,12 @@ pub(crate) static REBALANCE: CatalogEntry = RunbookSpec {
     args: &[ACCEPT_SIDE_EFFECTS],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[Ask::Queues],
+        ..on_hosts(&[Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Queues],
-    ..on_hosts(&[Tool::Queues])
-});
+};
 
 /// Copying the data of a queue to a new replica takes time.
 const GROW_DEADLINE: Duration = Duration::from_secs(600);

@@ -19,7 +19,7 @@ use rmqtop_model::{
     ReplicaState, Reserve, Stamp,
 };
 
-pub(crate) static REPAIR: CatalogEntry = RunbookSpec {
+pub(crate) static REPAIR: RunbookSpec = RunbookSpec {
     name: "replica-repair",
     known_as: &["rabbitmq-queues delete_member"],
     group: Group::Replicas,
@@ -60,19 +60,19 @@ pub(crate) static REPAIR: CatalogEntry = RunbookSpec {
         NodeState::Restarting,
     ],
     takes_down: Down::Current,
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Drained,
+            Ask::Maintenance,
+            Ask::Of(SourceKind::Replicas),
+            Ask::Of(SourceKind::ReplicaFolder),
+            Ask::Of(SourceKind::StartFailure),
+        ],
+        ..on_hosts(&[Tool::Ctl, Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Drained,
-        Ask::Maintenance,
-        Ask::Of(SourceKind::Replicas),
-        Ask::Of(SourceKind::ReplicaFolder),
-        Ask::Of(SourceKind::StartFailure),
-    ],
-    ..on_hosts(&[Tool::Ctl, Tool::Service])
-});
+};
 
 /// The names go into one argument of a command, which Linux limits to 128 KiB. Each byte takes up to five.
 const MOST_NAME_BYTES: usize = 16_000;

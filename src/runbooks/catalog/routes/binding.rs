@@ -19,6 +19,7 @@ use rmqtop_model::definitions::policy::{can_be_addressed, given_name};
 use rmqtop_model::definitions::vhost::is_built_in_type;
 use rmqtop_model::messages::pairs;
 use rmqtop_model::{BindingRow, Bound};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 const ARGS: &[Arg] = &[
@@ -57,20 +58,12 @@ const ARGS: &[Arg] = &[
 ];
 
 const NEEDS: Requirements = Requirements {
-    follow_ups: |asked| {
-        let args = asked.action.read::<BindingArgs>().ok();
-        let between = args
-            .map(|args| Fact::Details(listed(&args.vhost, &args.exchange, &args.destination())));
-        between
-            .into_iter()
-            .chain(rerouting::traffic(asked))
-            .collect()
-    },
+    follow_ups,
     permissions: &[Permission::Write, Permission::Read],
     ..WITH_ROUTES
 };
 
-pub(crate) static BIND: CatalogEntry = RunbookSpec {
+pub(crate) static BIND: RunbookSpec = RunbookSpec {
     name: "bind",
     known_as: &["queue_bind", "add_binding"],
     group: Group::Routes,
@@ -79,11 +72,11 @@ pub(crate) static BIND: CatalogEntry = RunbookSpec {
     make: Some(|given| with_one_destination(&BIND, given)),
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: NEEDS,
     ..USUAL
-}
-.requires(NEEDS);
+};
 
-pub(crate) static UNBIND: CatalogEntry = RunbookSpec {
+pub(crate) static UNBIND: RunbookSpec = RunbookSpec {
     name: "unbind",
     known_as: &["queue_unbind", "delete_binding"],
     group: Group::Routes,
@@ -93,27 +86,41 @@ pub(crate) static UNBIND: CatalogEntry = RunbookSpec {
     make: Some(|given| with_one_destination(&UNBIND, given)),
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
+    requires: NEEDS,
     ..USUAL
-}
-.requires(NEEDS);
+};
 
-fn with_one_destination(entry: &CatalogEntry, given: &Answers) -> Result<Action, Fault> {
-    let action = entry.spec.plain_action(given)?;
+fn with_one_destination(spec: &RunbookSpec, given: &Answers) -> Result<Action, Fault> {
+    let action = spec.plain_action(given)?;
     if given.has("to") == given.has("to-exchange") {
         return Err(Fault::new("to", "give either --to or --to-exchange"));
     }
     Ok(action)
 }
 
-#[derive(serde::Deserialize)]
-struct BindingArgs {
-    exchange: String,
-    to: Option<QueueName>,
+/// The arguments of `bind` and `unbind`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BindingArgs {
+    pub(crate) vhost: VhostName,
     #[serde(default)]
-    to_exchange: String,
-    #[serde(default)]
+    argument: Vec<String>,
+    pub(crate) exchange: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     key: String,
-    vhost: VhostName,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    to: Option<QueueName>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    to_exchange: String,
+}
+
+fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
+    let (Action::Bind(args) | Action::Unbind(args)) = asked.action else {
+        return Vec::new();
+    };
+    let between = listed(&args.vhost, &args.exchange, &args.destination());
+    let mut facts = vec![Fact::Details(between)];
+    facts.extend(rerouting::traffic(asked));
+    facts
 }
 
 impl BindingArgs {
@@ -178,8 +185,10 @@ fn identity(binding: &BindingRow) -> Value {
     json!({ "routing_key": binding.key, "arguments": binding.arguments })
 }
 
-fn requested(target: Target<'_>) -> Result<(VhostSite<'_>, BindingRow), Refusal> {
-    let args: BindingArgs = target.action.read()?;
+fn requested<'a>(
+    target: Target<'a>,
+    args: &BindingArgs,
+) -> Result<(VhostSite<'a>, BindingRow), Refusal> {
     let source = exchange_called(&args.exchange);
     let to = args.destination();
     if source.is_empty() || to == Bound::Exchange(String::new()) {
@@ -193,7 +202,7 @@ fn requested(target: Target<'_>) -> Result<(VhostSite<'_>, BindingRow), Refusal>
         Bound::Queue(queue) => drop(site.require_queue(queue)?),
         Bound::Exchange(exchange) => site.exchange(exchange).map(|_row| ())?,
     }
-    let (key, arguments) = (args.key.clone(), site.arguments()?);
+    let (key, arguments) = (args.key.clone(), site.arguments(&args.argument)?);
     Ok((
         site,
         BindingRow {
@@ -249,7 +258,6 @@ pub(crate) fn bind_step(
             path: page,
             expected: Expected::Present(fields(identity(binding))),
         },
-        replaces: None,
     }
     .at(target)
 }
@@ -294,8 +302,12 @@ fn redistribution(kind: &str) -> Option<Effect> {
     })
 }
 
-pub(crate) fn bind(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let (mut site, binding) = requested(target)?;
+pub(crate) fn bind(
+    target: Target<'_>,
+    args: &BindingArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let (mut site, binding) = requested(target, args)?;
     let kind = site.exchange(&binding.source)?.kind.as_str();
     let these = messages(kind, &binding);
     let to = binding.to.name();
@@ -359,8 +371,12 @@ fn existing<'a>(site: &mut VhostSite<'a>, wanted: &BindingRow) -> Result<&'a Bin
     }
 }
 
-pub(crate) fn unbind(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let (mut site, wanted) = requested(target)?;
+pub(crate) fn unbind(
+    target: Target<'_>,
+    args: &BindingArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let (mut site, wanted) = requested(target, args)?;
     let binding = existing(&mut site, &wanted)?;
     let steps = vec![unbind_step(&mut site, binding)?];
     let kind = site.exchange(&binding.source)?.kind.as_str();
@@ -412,7 +428,6 @@ pub(super) fn unbind_step(site: &mut VhostSite<'_>, binding: &BindingRow) -> Res
             path: page,
             expected: Expected::Absent(fields(identity(binding))),
         },
-        replaces: None,
     };
     Ok(step.at(site.target))
 }

@@ -19,9 +19,10 @@ use rmqtop_model::definitions::check_declaration;
 use rmqtop_model::definitions::policy::given_name;
 use rmqtop_model::messages::pairs;
 use rmqtop_model::{BindingRow, Bound, DefinitionsPart, ExchangeRow};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-pub(crate) static DECLARE: CatalogEntry = RunbookSpec {
+pub(crate) static DECLARE: RunbookSpec = RunbookSpec {
     name: "exchange-declare",
     known_as: &["declare_exchange"],
     group: Group::Routes,
@@ -48,7 +49,12 @@ pub(crate) static DECLARE: CatalogEntry = RunbookSpec {
         Arg {
             key: "bind",
             place: Place::Options,
-            takes: Takes::Text(|text| fault(given_name(text.split('=').next().unwrap_or_default(), "a queue"))),
+            takes: Takes::Text(|text| {
+                fault(given_name(
+                    text.split('=').next().unwrap_or_default(),
+                    "a queue",
+                ))
+            }),
             value: "QUEUE[=KEY]",
             label: "bind queues",
             help: "queues to bind in the same run, such as orders=order.*",
@@ -59,16 +65,22 @@ pub(crate) static DECLARE: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        follow_ups: |asked| {
+            [
+                vec![Fact::Details(types()), Fact::Source(SourceKind::Admission)],
+                rerouting::traffic(asked),
+            ]
+            .concat()
+        },
+        optional_tag: Some((POLICYMAKER, creation::BRIDGING)),
+        permissions: &[Permission::Configure],
+        ..WITH_ROUTES
+    },
     ..USUAL
-}
-.requires(Requirements {
-    follow_ups: |asked| [vec![Fact::Details(types()), Fact::Source(SourceKind::Admission)], rerouting::traffic(asked)].concat(),
-    optional_tag: Some((POLICYMAKER, creation::BRIDGING)),
-    permissions: &[Permission::Configure],
-    ..WITH_ROUTES
-});
+};
 
-pub(crate) static DELETE: CatalogEntry = RunbookSpec {
+pub(crate) static DELETE: RunbookSpec = RunbookSpec {
     name: "exchange-delete",
     known_as: &["delete_exchange"],
     group: Group::Routes,
@@ -84,13 +96,13 @@ pub(crate) static DELETE: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
+    requires: Requirements {
+        follow_ups: |asked| [rerouting::traffic(asked), inbound_bindings::facts(asked)].concat(),
+        permissions: &[Permission::Configure],
+        ..WITH_ROUTES
+    },
     ..USUAL
-}
-.requires(Requirements {
-    follow_ups: |asked| [rerouting::traffic(asked), inbound_bindings::facts(asked)].concat(),
-    permissions: &[Permission::Configure],
-    ..WITH_ROUTES
-});
+};
 
 fn types() -> Subject {
     lookup("overview?columns=exchange_types", &["exchange_types"])
@@ -106,18 +118,22 @@ fn own_exchange<'a>(target: Target<'a>, name: &str) -> Result<VhostSite<'a>, Ref
     VhostSite::of(target, &[name])
 }
 
-#[derive(serde::Deserialize)]
-struct ExchangeArgs {
-    exchange: String,
-    #[serde(default, rename = "type")]
-    kind: String,
+/// The arguments of `exchange-declare`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExchangeArgs {
+    pub(crate) vhost: VhostName,
+    #[serde(default)]
+    argument: Vec<String>,
     #[serde(default)]
     bind: Vec<String>,
+    pub(crate) exchange: String,
+    #[serde(rename = "type")]
+    kind: String,
 }
 
 /// The bindings that an `exchange-declare` asks for.
 pub(crate) fn declared_bindings(action: &Action) -> Vec<BindingRow> {
-    let Ok(args) = action.read::<ExchangeArgs>() else {
+    let Action::ExchangeDeclare(args) = action else {
         return Vec::new();
     };
     let binding = |typed: &String| {
@@ -164,7 +180,6 @@ pub(super) fn declare_step(
                 json!({ "type": exchange.kind, "arguments": exchange.arguments }),
             )),
         },
-        replaces: None,
     }
     .at(target)
 }
@@ -182,7 +197,6 @@ pub(super) fn delete_step(target: Target<'_>, id: &str, vhost: &VhostName, name:
             path: format!("{object}?disable_stats=true"),
             expected: Expected::Absent([].into()),
         },
-        replaces: None,
     }
     .at(target)
 }
@@ -213,14 +227,17 @@ fn of_alternate(site: &VhostSite<'_>, new: &ExchangeRow) -> Option<Effect> {
     }))
 }
 
-pub(crate) fn declare(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let args: ExchangeArgs = target.action.read()?;
+pub(crate) fn declare(
+    target: Target<'_>,
+    args: &ExchangeArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
     let name = Shown::new(&args.exchange);
     let mut site = own_exchange(target, &args.exchange)?;
     let new = ExchangeRow {
-        name: args.exchange,
-        kind: args.kind,
-        arguments: site.arguments()?,
+        name: args.exchange.clone(),
+        kind: args.kind.clone(),
+        arguments: site.arguments(&args.argument)?,
         ..ExchangeRow::default()
     };
     validate(&mut site, &declaration(&new))?;
@@ -264,11 +281,10 @@ pub(crate) fn declare(target: Target<'_>, consent: Consent) -> Result<Draft, Ref
         .undone_with(undo))
 }
 
-pub(crate) fn delete(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let ExchangeArgs { exchange: name, .. } = target.action.read()?;
-    let mut site = own_exchange(target, &name)?;
-    site.exchange(&name)?;
-    let own = Bound::Exchange(name.clone());
+pub(crate) fn delete(target: Target<'_>, name: &str, consent: Consent) -> Result<Draft, Refusal> {
+    let mut site = own_exchange(target, name)?;
+    site.exchange(name)?;
+    let own = Bound::Exchange(name.to_owned());
     let all = || site.report.bindings.iter();
     let bindings = all()
         .filter(|binding| binding.source == name || binding.to == own)
@@ -293,10 +309,10 @@ pub(crate) fn delete(target: Target<'_>, consent: Consent) -> Result<Draft, Refu
     effects.extend(
         (!served.is_empty()).then(|| Effect::change(format!("its routes to {} end", some(served)))),
     );
-    let (mut steps, gap) = inbound_bindings::removal(&mut site, &name, consent)?;
+    let (mut steps, gap) = inbound_bindings::removal(&mut site, name, consent)?;
     effects.extend(gap);
-    steps.push(delete_step(target, "delete", &site.vhost, &name));
-    let edits = [Edit::DeleteExchange(name)];
+    steps.push(delete_step(target, "delete", &site.vhost, name));
+    let edits = [Edit::DeleteExchange(name.to_owned())];
     let undo = undo::from_edits(&site.vhost, edit::reversal(site.report, &edits));
     let draft = site
         .edit(&edits, effects, steps, consent)?

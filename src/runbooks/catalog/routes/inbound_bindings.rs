@@ -36,10 +36,11 @@ fn rerouted<'a>(
 
 /// The pages that have the URLs of those bindings.
 pub(super) fn facts(asked: Asked<'_>) -> Vec<Fact> {
-    let fields = Fields::of(asked.action);
-    let vhost = fields.vhost();
-    let page = |binding: &BindingRow| Fact::Details(listed(&vhost, &binding.source, &binding.to));
-    let bindings = rerouted(asked.model, &vhost, fields.text("exchange"), asked.now);
+    let Action::ExchangeDelete { vhost, exchange } = asked.action else {
+        return Vec::new();
+    };
+    let page = |binding: &BindingRow| Fact::Details(listed(vhost, &binding.source, &binding.to));
+    let bindings = rerouted(asked.model, vhost, exchange, asked.now);
     bindings.into_iter().map(page).collect()
 }
 

@@ -16,6 +16,7 @@ use rmqtop_model::messages::pairs;
 use rmqtop_model::text::format::bytes;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{Bound, Keys, Withheld};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::sync::LazyLock;
 
@@ -35,7 +36,7 @@ const HEADERS: Arg = Arg {
     ..ARGUMENTS
 };
 
-pub(crate) static PUBLISH: CatalogEntry = RunbookSpec {
+pub(crate) static PUBLISH: RunbookSpec = RunbookSpec {
     name: "publish",
     known_as: &["publish_message", "send"],
     group: Group::Routes,
@@ -44,37 +45,66 @@ pub(crate) static PUBLISH: CatalogEntry = RunbookSpec {
     args: &[
         TO,
         ROUTING_KEY,
-        Arg { key: "body", takes: Takes::Text(|_| Ok(())), value: "TEXT", help: "the message's body", ..OPTION },
-        Arg { key: "body-file", takes: Takes::Text(|_| Ok(())), value: "FILE", label: "or from file", help: "a file with the body; - is standard input", ..OPTION },
+        Arg {
+            key: "body",
+            takes: Takes::Text(|_| Ok(())),
+            value: "TEXT",
+            help: "the message's body",
+            ..OPTION
+        },
+        Arg {
+            key: "body-file",
+            takes: Takes::Text(|_| Ok(())),
+            value: "FILE",
+            label: "or from file",
+            help: "a file with the body; - is standard input",
+            ..OPTION
+        },
         HEADERS,
-        Arg { key: "property", takes: Takes::Text(|text| properties([text]).map(drop)), label: "properties", help: "such as content_type=application/json", ..ARGUMENTS },
+        Arg {
+            key: "property",
+            takes: Takes::Text(|text| properties([text]).map(drop)),
+            label: "properties",
+            help: "such as content_type=application/json",
+            ..ARGUMENTS
+        },
         VHOST,
-        Arg { ask: Some(|_| Prompt::Settled), ..ACCEPT_LOSS },
+        Arg {
+            ask: Some(|_| Prompt::Settled),
+            ..ACCEPT_LOSS
+        },
     ],
     make: Some(|given| {
-        let action = PUBLISH.spec.plain_action(given)?;
+        let action = PUBLISH.plain_action(given)?;
         if given.has("body") == given.has("body-file") {
-            return Err(Fault::new("body", "give either --body, or --body-file (/dev/null for an empty body)"));
+            return Err(Fault::new(
+                "body",
+                "give either --body, or --body-file (/dev/null for an empty body)",
+            ));
         }
         Ok(action)
     }),
     harm: |_| Harm::None,
     forbids: no_member_runs,
     foretells: |asked| outlook(asked).into_iter().take(1).collect(),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::OperatorPolicies),
+            Ask::Of(SourceKind::Settings),
+            Ask::Of(SourceKind::Subscriptions),
+        ],
+        uses_amqp: true,
+        permissions: &[Permission::Write],
+        ..WITH_ROUTES
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::OperatorPolicies), Ask::Of(SourceKind::Settings), Ask::Of(SourceKind::Subscriptions)],
-    uses_amqp: true,
-    permissions: &[Permission::Write],
-    ..WITH_ROUTES
-});
+};
 
 pub(crate) static ROUTE: RunbookSpec = RunbookSpec {
     name: "route",
     words: "show where a message would go; nothing is sent",
     args: &[TO, ROUTING_KEY, HEADERS, VHOST],
-    make: Some(|given| PUBLISH.spec.plain_action(given)),
+    make: Some(|given| PUBLISH.plain_action(given)),
     foretells: outlook,
     ..USUAL
 };
@@ -149,19 +179,28 @@ fn properties<'a>(typed: impl IntoIterator<Item = &'a str>) -> Result<Keys, Stri
         .collect()
 }
 
-#[derive(Default, serde::Deserialize)]
-#[serde(default)]
-struct PublishArgs {
-    exchange: String,
+/// The arguments of `publish`. No journal has the parts of its message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PublishArgs {
+    pub(crate) vhost: VhostName,
+    #[serde(default, skip_serializing)]
+    body: Withheld<Option<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) body_file: Option<String>,
+    pub(crate) exchange: String,
+    #[serde(default, skip_serializing)]
+    header: Withheld<Vec<String>>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     key: String,
-    body: Option<String>,
-    header: Vec<String>,
-    property: Vec<String>,
+    #[serde(default, skip_serializing)]
+    property: Withheld<Vec<String>>,
 }
 
 pub(crate) fn envelope(action: &Action) -> Result<Envelope, String> {
-    let args: PublishArgs = action.read().map_err(|refusal| refusal.reason)?;
-    let mut headers = pairs::parse(args.header.iter().map(String::as_str))
+    let Action::Publish(args) = action else {
+        return Err(format!("{} sends no message", action.runbook()));
+    };
+    let mut headers = pairs::parse(args.header.0.iter().map(String::as_str))
         .map_err(|error| format!("--header: {error}"))?;
     for (_, keys) in headers
         .iter_mut()
@@ -175,7 +214,7 @@ pub(crate) fn envelope(action: &Action) -> Result<Envelope, String> {
     }
     Ok(Envelope {
         exchange: exchange_called(&args.exchange).to_owned(),
-        key: args.key,
+        key: args.key.clone(),
         headers: headers.into_iter().collect(),
     })
 }
@@ -251,18 +290,21 @@ fn effects(site: &VhostSite<'_>, trace: &Trace, length: u64) -> Vec<Effect> {
     effects
 }
 
-pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
+pub(crate) fn plan(
+    target: Target<'_>,
+    args: &PublishArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
     let model = target.model;
-    let args: PublishArgs = target.action.read()?;
     let mut site = VhostSite::of(target, &[])?;
     let read = envelope(target.action).and_then(|envelope| {
         Ok((
             envelope,
-            properties(args.property.iter().map(String::as_str))?,
+            properties(args.property.0.iter().map(String::as_str))?,
         ))
     });
     let (envelope, mut properties) = read.map_err(|why| site.checks.refused(why))?;
-    let body = match (&args.body, &model.input_file) {
+    let body = match (&args.body.0, &model.input_file) {
         (Some(text), _) => text.as_bytes().to_vec(),
         (None, Some(Ok(file))) => file.0.clone(),
         (None, Some(Err(why))) => {

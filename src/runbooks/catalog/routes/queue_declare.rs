@@ -15,37 +15,49 @@ use rmqtop_model::definitions::{check_declaration, is_queue_argument};
 use rmqtop_model::messages::pairs;
 use rmqtop_model::text::words::nearest;
 use rmqtop_model::{DefinitionsPart, Keys, QueueKind, Resource, Support};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub(crate) const TYPE: &str = "x-queue-type";
 
-pub(crate) static DECLARE: CatalogEntry = RunbookSpec {
+pub(crate) static DECLARE: RunbookSpec = RunbookSpec {
     name: "queue-declare",
     known_as: &["declare_queue"],
     group: Group::Routes,
     words: "declare a durable queue",
     args: &[
-        Arg { help: "its name", ask: None, ..QUEUE },
+        Arg {
+            help: "its name",
+            ask: None,
+            ..QUEUE
+        },
         Arg {
             key: "type",
-            takes: Takes::OneOf(&[("quorum", "replicated"), ("classic", "on one member"), ("stream", "replicated, and keeps what was read")]),
+            takes: Takes::OneOf(&[
+                ("quorum", "replicated"),
+                ("classic", "on one member"),
+                ("stream", "replicated, and keeps what was read"),
+            ]),
             value: "TYPE",
             help: "by default, that of the virtual host",
             ..OPTION
         },
-        Arg { help: "such as x-max-length=1000; only a policy can change them later without moving the messages", ..ARGUMENTS },
+        Arg {
+            help: "such as x-max-length=1000; only a policy can change them later without moving the messages",
+            ..ARGUMENTS
+        },
         VHOST,
         ACCEPT_SIDE_EFFECTS,
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        follow_ups: |_| vec![Fact::Details(Subject::Resources(Resource::Vhosts))],
+        permissions: &[Permission::Configure],
+        ..WITH_ROUTES
+    },
     ..USUAL
-}
-.requires(Requirements {
-    follow_ups: |_| vec![Fact::Details(Subject::Resources(Resource::Vhosts))],
-    permissions: &[Permission::Configure],
-    ..WITH_ROUTES
-});
+};
 
 pub(crate) fn without_type(arguments: &Keys) -> Keys {
     let mut rest = arguments.clone();
@@ -149,7 +161,6 @@ pub(super) fn declaration_step(target: Target<'_>, queue: &QueueDeclaration) -> 
         .needing(Right::Permission)
         .repeatable(),
         proof: proof((vhost, name), arguments, &Keys::new()),
-        replaces: None,
     }
     .at(target)
 }
@@ -168,10 +179,14 @@ pub(crate) fn redeclared(site: &VhostSite<'_>, queue: &Queue) -> Vec<Effect> {
     .concat()
 }
 
-#[derive(serde::Deserialize)]
-struct DeclareArgs {
-    queue: QueueName,
-    #[serde(rename = "type")]
+/// The arguments of `queue-declare`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeclareArgs {
+    pub(crate) vhost: VhostName,
+    pub(crate) queue: QueueName,
+    #[serde(default)]
+    argument: Vec<String>,
+    #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     kind: Option<String>,
 }
 
@@ -183,12 +198,16 @@ pub(crate) fn type_name(kind: QueueKind) -> &'static str {
     }
 }
 
-pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let DeclareArgs { queue: name, kind } = target.action.read()?;
+pub(crate) fn plan(
+    target: Target<'_>,
+    args: &DeclareArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let name = &args.queue;
     let model = target.model;
     let mut site = VhostSite::of(target, &[name.0.raw()])?;
-    let mut arguments = site.arguments()?;
-    if let Some(kind) = kind.as_deref()
+    let mut arguments = site.arguments(&args.argument)?;
+    if let Some(kind) = args.kind.as_deref()
         && arguments
             .insert(TYPE.to_owned(), kind.into())
             .is_some_and(|it| it != kind)
@@ -197,7 +216,7 @@ pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusa
             .checks
             .refuse("--type and x-queue-type differ", "give one of them");
     }
-    if let Some(present) = site.topology.queue(&name).cloned() {
+    if let Some(present) = site.topology.queue(name).cloned() {
         return existing(site, &present, &arguments);
     } else if name.0.raw().starts_with("amq.") {
         return site.checks.refuse(
@@ -224,7 +243,7 @@ pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusa
         Some(_) => (QueueType::Classic, "the classic queue"),
         None => (QueueType::Classic, "a queue of the broker's default type,"),
     };
-    let id = (&site.vhost, &name);
+    let id = (&site.vhost, name);
     let queue = topology::new_queue(model, id, kind, arguments.clone(), target.now);
     let mut effects = vec![
         Effect::change(format!("vhost {} gets {words} {name}", site.vhost)).leading(),
@@ -236,7 +255,7 @@ pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusa
         ("vhost", site.vhost.0.raw()),
         ("if-empty", "if-empty"),
     ]);
-    let edit = Edit::DeclareQueue(QueueDeclaration::durable(&site.vhost, &name, &arguments));
+    let edit = Edit::DeclareQueue(QueueDeclaration::durable(&site.vhost, name, &arguments));
     Ok(site
         .edit(&[edit], effects, Vec::new(), consent)?
         .undone_with(undo))

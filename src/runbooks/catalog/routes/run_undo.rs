@@ -10,21 +10,31 @@ use rmqtop_forecast::routing::route_change::edit;
 use rmqtop_forecast::{Edit, QueueDeclaration};
 use rmqtop_model::{Bound, ExchangeRow, Feature, VhostReport};
 
-pub(crate) static RUN_UNDO: CatalogEntry = RunbookSpec {
+pub(crate) static RUN_UNDO: RunbookSpec = RunbookSpec {
     name: "run-undo",
     group: Group::Definitions,
     words: "take back what one run changed",
     details: "It needs the rights that the run needed, and is refused if it would overwrite a later change.",
     args: &[
-        Arg { key: "run", place: Place::Word, label: "run", help: "its id in the journal", ask: None, ..UNDO },
+        Arg {
+            key: "run",
+            place: Place::Word,
+            label: "run",
+            help: "its id in the journal",
+            ask: None,
+            ..UNDO
+        },
         ACCEPT_SIDE_EFFECTS,
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        follow_ups,
+        optional_tag: Some((POLICYMAKER, creation::BRIDGING)),
+        ..WITH_ROUTES
+    },
     ..USUAL
-}
-.requires(Requirements { follow_ups,
-    optional_tag: Some((POLICYMAKER, creation::BRIDGING)), ..WITH_ROUTES });
+};
 
 fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
     let edits = UndoArguments::from_action(asked.action)
@@ -145,8 +155,12 @@ fn headline(vhost: &VhostName, edits: &[Edit]) -> Effect {
     })
 }
 
-pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let UndoArguments { mut edits, .. } = target.action.read()?;
+pub(crate) fn plan(
+    target: Target<'_>,
+    args: &UndoArguments,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
+    let mut edits = args.edits.clone();
     if edits.is_empty() {
         return Checks::new(target.action).refuse(
             "the journal of that run was not read",

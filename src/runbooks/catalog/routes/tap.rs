@@ -16,9 +16,9 @@ use rmqtop_forecast::routing::route_trace::exchange_called;
 use rmqtop_model::moment::duration;
 use rmqtop_model::text::format::age;
 use rmqtop_model::{Bound, QueueKind};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-pub(crate) static TAP: CatalogEntry = RunbookSpec {
+pub(crate) static TAP: RunbookSpec = RunbookSpec {
     name: "tap",
     known_as: &["trace", "sniff", "follow"],
     group: Group::Routes,
@@ -26,65 +26,131 @@ pub(crate) static TAP: CatalogEntry = RunbookSpec {
     details: "It copies existing bindings to a queue of its own, and ends if they change; a stream is only read. The messages go to \
         standard output as JSON Lines, which queue-import reads.",
     args: &[
-        Arg { place: Place::Option, help: "show what passes this exchange", hints: known_exchanges, ..EXCHANGE },
-        Arg { place: Place::Option, label: "or queue", help: "show what exchanges send to this queue, or follow this stream", ask: None, completes: complete_queue, ..QUEUE },
-        Arg { help: "only these routing keys; * stands for one word, and # for any number", ..KEY },
-        Arg { help: "only messages that match, as for queue-look", ask: None, ..MATCH },
-        Arg { key: "limit", takes: Takes::Number(0, i64::MAX), value: "N", label: "at most", help: "it ends after so many messages; 0 for no limit", default: Some("10000"), ..OPTION },
-        Arg { key: "for", takes: Takes::Text(|text| lifetime(text).map(drop)), value: "DURATION", help: "it ends after this time, an hour at most", default: Some("5m"), ..OPTION },
-        Arg { key: "from", takes: Takes::Text(|text| start(text, Timestamp::UNIX_EPOCH).map(drop)), value: "START", help: "where to start in a stream: first, an offset, an age such as 10m, or a time", ..OPTION },
-        Arg { key: "output", label: "save to file", help: "a new file for the messages", ..FILE },
+        Arg {
+            place: Place::Option,
+            help: "show what passes this exchange",
+            hints: known_exchanges,
+            ..EXCHANGE
+        },
+        Arg {
+            place: Place::Option,
+            label: "or queue",
+            help: "show what exchanges send to this queue, or follow this stream",
+            ask: None,
+            completes: complete_queue,
+            ..QUEUE
+        },
+        Arg {
+            help: "only these routing keys; * stands for one word, and # for any number",
+            ..KEY
+        },
+        Arg {
+            help: "only messages that match, as for queue-look",
+            ask: None,
+            ..MATCH
+        },
+        Arg {
+            key: "limit",
+            takes: Takes::Number(0, i64::MAX),
+            value: "N",
+            label: "at most",
+            help: "it ends after so many messages; 0 for no limit",
+            default: Some("10000"),
+            ..OPTION
+        },
+        Arg {
+            key: "for",
+            takes: Takes::Text(|text| lifetime(text).map(drop)),
+            value: "DURATION",
+            help: "it ends after this time, an hour at most",
+            default: Some("5m"),
+            ..OPTION
+        },
+        Arg {
+            key: "from",
+            takes: Takes::Text(|text| start(text, Timestamp::UNIX_EPOCH).map(drop)),
+            value: "START",
+            help: "where to start in a stream: first, an offset, an age such as 10m, or a time",
+            ..OPTION
+        },
+        Arg {
+            key: "output",
+            label: "save to file",
+            help: "a new file for the messages",
+            ..FILE
+        },
         VHOST,
     ],
     make: Some(|given| {
         if given.has("exchange") == given.has("queue") {
             return Err(Fault::new("exchange", "give either --exchange or --queue"));
         }
-        TAP.spec.plain_action(given)
+        TAP.plain_action(given)
     }),
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: amqp_access::ASKS,
+        looks_into: subjects,
+        follow_ups,
+        uses_amqp: true,
+        permissions: &[Permission::Configure, Permission::Write, Permission::Read],
+        ..WITH_ROUTES
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: amqp_access::ASKS,
-    looks_into: |action| action.read().map_or_default(TapArgs::subjects),
-    follow_ups: |asked| Vec::from_iter(asked.action.read::<TapArgs>().ok().and_then(|args| args.output).map(Fact::NewFile)),
-    uses_amqp: true,
-    permissions: &[Permission::Configure, Permission::Write, Permission::Read],
-    ..WITH_ROUTES
-});
+};
 
-#[derive(Deserialize)]
-struct TapArgs {
-    vhost: VhostName,
-    exchange: Option<String>,
-    queue: Option<QueueName>,
-    key: Option<String>,
-    #[serde(rename = "match")]
-    filter: Option<String>,
-    limit: Option<u64>,
+/// The arguments of `tap`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TapArgs {
+    pub(crate) vhost: VhostName,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) queue: Option<QueueName>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) exchange: Option<String>,
     #[serde(rename = "for")]
     duration: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     from: Option<String>,
-    output: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    limit: Option<u64>,
+    #[serde(rename = "match", default, skip_serializing_if = "Option::is_none")]
+    filter: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub output: Option<String>,
 }
 
 impl TapArgs {
-    fn subjects(self) -> Vec<Subject> {
-        let queue = self.queue.map(|queue| Subject::queue(&self.vhost, &queue));
-        queue
-            .into_iter()
-            .chain([Subject::Vhost(self.vhost)])
-            .collect()
-    }
-
     fn source(&self) -> Bound {
         let exchange = exchange_called(self.exchange.as_deref().unwrap_or_default());
         self.queue
             .clone()
             .map_or_else(|| Bound::Exchange(exchange.to_owned()), Bound::Queue)
     }
+}
+
+fn subjects(action: &Action) -> Vec<Subject> {
+    let Action::Tap(args) = action else {
+        return Vec::new();
+    };
+    let mut subjects = Vec::new();
+    if let Some(queue) = &args.queue {
+        subjects.push(Subject::queue(&args.vhost, queue));
+    }
+    subjects.push(Subject::Vhost(args.vhost.clone()));
+    subjects
+}
+
+fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
+    let Action::Tap(TapArgs {
+        output: Some(file), ..
+    }) = asked.action
+    else {
+        return Vec::new();
+    };
+    vec![Fact::NewFile(file.clone())]
 }
 
 const LONGEST: Duration = Duration::from_secs(3600);
@@ -114,8 +180,7 @@ fn start(text: &str, now: Timestamp) -> Result<StreamStart, String> {
         })
 }
 
-pub(crate) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
-    let args: TapArgs = target.action.read()?;
+pub(crate) fn plan(target: Target<'_>, args: &TapArgs) -> Result<Draft, Refusal> {
     let planned = target.now.wall;
     let source = args.source();
     if source.name().is_empty() {
@@ -138,19 +203,20 @@ pub(crate) fn plan(target: Target<'_>) -> Result<Draft, Refusal> {
             .map(|_| (None, publish::exists(&site.vhost, &name)))?,
     };
     let duration = lifetime(&args.duration).map_err(|why| site.checks.refused(why))?;
-    let (feed, notes) = feed(&mut site, &args, &source, kind)?;
+    let (feed, notes) = feed(&mut site, args, &source, kind)?;
     let path = args
         .output
+        .as_ref()
         .map(|_| new_file(target, &mut site.checks))
         .transpose()?;
     let limit = args.limit.unwrap_or(0);
     let first = headline(&name, duration, limit, &notes);
     let call = MessageCall::Tap(Tap {
-        vhost: args.vhost,
+        vhost: args.vhost.clone(),
         source,
         feed,
-        key: args.key,
-        filter: args.filter,
+        key: args.key.clone(),
+        filter: args.filter.clone(),
         planned,
         limit,
         duration,

@@ -26,7 +26,7 @@ fn go_with_exchange(model: &Model, now: Moment) -> bool {
 pub(super) fn facts(Asked { action, model, now }: Asked<'_>) -> Option<Fact> {
     let vhost = action.vhost()?;
     let mut exchanges = model.vhost_report(vhost)?.exchanges.iter();
-    let may_remove = matches!(action, Action::ExchangeDelete(_))
+    let may_remove = matches!(action, Action::ExchangeDelete { .. })
         || exchanges.any(|exchange| exchange.is_auto_delete);
     (may_remove && go_with_exchange(model, now) && model.user.last()?.has_any(ADMINISTRATOR.names))
         .then(|| Fact::Details(listed(vhost)))

@@ -10,7 +10,7 @@ use rmqtop_model::cluster::upgrade_paths::KHEPRI_FLAG;
 use rmqtop_model::definitions::policy::given_name;
 use rmqtop_model::definitions::resource::stable_flags;
 
-pub(crate) static ENABLE: CatalogEntry = RunbookSpec {
+pub(crate) static ENABLE: RunbookSpec = RunbookSpec {
     name: "feature-enable",
     known_as: &["enable_feature_flag"],
     group: Group::Upgrades,
@@ -32,14 +32,14 @@ pub(crate) static ENABLE: CatalogEntry = RunbookSpec {
         }
     },
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[Ask::Maintenance],
+        looks_into: |_| vec![Subject::Resources(Resource::Flags)],
+        tags: &[ADMINISTRATOR],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Maintenance],
-    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
-    tags: &[ADMINISTRATOR],
-    ..API_ONLY
-});
+};
 
 const DEADLINE: Duration = Duration::from_mins(15);
 

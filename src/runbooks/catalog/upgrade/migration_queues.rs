@@ -2,7 +2,6 @@
 //! without their messages or their bindings.
 
 use super::migration_policies::SHIELD;
-use crate::action::Options;
 use crate::prelude::*;
 use rmqtop_forecast::migration::readiness;
 use rmqtop_forecast::{Candidate, Queue, Readiness, Topology};
@@ -70,13 +69,12 @@ fn obsolete<'a>(
 
 /// Why a queue cannot be migrated now, or a warning.
 fn verdict(it: &Candidate<'_>, action: &Action) -> Judgement {
-    let options = action.options();
     match it.advice.verdict {
         _ if it.queue.row.figures().messages.is_none() => unknown(format!(
             "the broker has not counted {} yet",
             it.queue.name()
         )),
-        Readiness::Ready if options.undo.is_some() => yes("the journal has their originals"),
+        Readiness::Ready if action.reverts().is_some() => yes("the journal has their originals"),
         Readiness::Ready => yes("quorum-advice finds them ready"),
         Readiness::NeedsClientChange if action.vouches_for_clients() => warning(vec![
             "--clients-ready: clients that have not been changed will fail".to_owned(),
@@ -86,7 +84,7 @@ fn verdict(it: &Candidate<'_>, action: &Action) -> Judgement {
             "do that, or add --ready-only to leave such queues out; once the clients have \
                  been changed, add --clients-ready",
         ),
-        Readiness::StaysClassic if options.undo.is_some() => no(format!(
+        Readiness::StaysClassic if action.reverts().is_some() => no(format!(
             "{} cannot be turned back: {}",
             it.queue.name(),
             it.advice.reasons.join("; ")
@@ -96,7 +94,7 @@ fn verdict(it: &Candidate<'_>, action: &Action) -> Judgement {
     }
 }
 
-fn left_out(left: &[Candidate<'_>], options: &Options) -> Vec<String> {
+fn left_out(left: &[Candidate<'_>], action: &Action) -> Vec<String> {
     let (down, others): (Vec<&Candidate<'_>>, Vec<_>) = left.iter().partition(|it| it.is_down());
     let names = |these: &[&Candidate<'_>]| {
         (!these.is_empty()).then(|| some(these.iter().map(|it| it.queue.name())))
@@ -104,7 +102,7 @@ fn left_out(left: &[Candidate<'_>], options: &Options) -> Vec<String> {
     let mut lines = Vec::from_iter(names(&down).map(|it| {
         format!("these are down and are not touched; migrate them when their member is back: {it}")
     }));
-    let listed = if options.ready_only { LISTED } else { 0 };
+    let listed = if action.takes_only_ready() { LISTED } else { 0 };
     let (own, rest) = others.split_at(listed.min(others.len()));
     lines.extend(own.iter().map(|it| {
         format!(
@@ -158,7 +156,6 @@ impl<'a> MigratedQueues<'a> {
         (vhost, topology): (&VhostName, &'a Topology),
         (named, past): (&[QueueName], Option<&'a PastMigration>),
     ) -> Result<Self, Refusal> {
-        let options = action.options();
         let obsolete = past.map_or_else(Vec::new, |it| obsolete(model, (it, topology), named));
         let removed: Vec<_> = obsolete.iter().map(|it| &it.name).collect();
         let all = match past {
@@ -177,8 +174,12 @@ impl<'a> MigratedQueues<'a> {
             _ if it.is_down() => true,
             _ if is_begun(it) => false,
             Readiness::Ready => false,
-            Readiness::NeedsClientChange => options.ready_only && !action.vouches_for_clients(),
-            Readiness::StaysClassic => options.ready_only || (named.is_empty() && past.is_none()),
+            Readiness::NeedsClientChange => {
+                action.takes_only_ready() && !action.vouches_for_clients()
+            }
+            Readiness::StaysClassic => {
+                action.takes_only_ready() || (named.is_empty() && past.is_none())
+            }
         };
         let (left, mut chosen): (Vec<_>, Vec<_>) = all.into_iter().partition(is_skipped);
         // What was begun has to end, whatever its clients do.
@@ -209,7 +210,7 @@ impl<'a> MigratedQueues<'a> {
             } else {
                 Vec::new()
             },
-            left: left_out(&left, options),
+            left: left_out(&left, action),
             redeclares: false,
             markers,
             begun,

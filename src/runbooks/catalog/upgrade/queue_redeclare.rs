@@ -22,17 +22,29 @@ use rmqtop_model::messages::pairs;
 use rmqtop_model::queues::is_unavailable;
 use rmqtop_model::queues::migration::holding;
 use rmqtop_model::{Bound, Keys, QueueKind};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-pub(crate) static REDECLARE: CatalogEntry = RunbookSpec {
+pub(crate) static REDECLARE: RunbookSpec = RunbookSpec {
     name: "queue-redeclare",
     group: Group::Upgrades,
     words: "change a queue's arguments, keeping its messages",
     details: "Its bindings, its type and its other arguments stay. A crashed queue is replaced by an empty one, with --accept-loss.",
     args: &[
         QUEUE,
-        Arg { label: "set", help: "the arguments to add or change, such as x-max-length=1000", ..ARGUMENTS },
-        Arg { key: "without", place: Place::Options, takes: Takes::Text(|text| fault(given_name(text, "an argument"))), value: "K", label: "remove", help: "the arguments to remove", ..OPTION },
+        Arg {
+            label: "set",
+            help: "the arguments to add or change, such as x-max-length=1000",
+            ..ARGUMENTS
+        },
+        Arg {
+            key: "without",
+            place: Place::Options,
+            takes: Takes::Text(|text| fault(given_name(text, "an argument"))),
+            value: "K",
+            label: "remove",
+            help: "the arguments to remove",
+            ..OPTION
+        },
         VHOST_OF_CHOICE,
         PAUSE_CLIENTS,
         ACCEPT_LOSS,
@@ -40,24 +52,33 @@ pub(crate) static REDECLARE: CatalogEntry = RunbookSpec {
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
     patience: Duration::from_secs(20),
-    ..USUAL
-}
-.requires(Requirements {
-    looks_into: |action| {
-        let subjects = |args: RedeclareArgs| vec![Subject::queue(&args.vhost, &args.queue), Subject::Vhost(args.vhost)];
-        action.read().map_or_default(subjects)
+    requires: Requirements {
+        looks_into: |action| {
+            let Action::QueueRedeclare(args) = action else {
+                return Vec::new();
+            };
+            vec![
+                Subject::queue(&args.vhost, &args.queue),
+                Subject::Vhost(args.vhost.clone()),
+            ]
+        },
+        follow_ups: |asked| vec![Fact::Declarations(asked.action.vhost().cloned())],
+        ..NEEDS
     },
-    follow_ups: |asked| vec![Fact::Declarations(asked.action.vhost().cloned())],
-    ..NEEDS
-});
+    ..USUAL
+};
 
-#[derive(Deserialize)]
-struct RedeclareArgs {
-    vhost: VhostName,
-    queue: QueueName,
+/// The arguments of `queue-redeclare`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RedeclareArgs {
+    pub(crate) vhost: VhostName,
+    pub(crate) queue: QueueName,
+    #[serde(default)]
+    argument: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pause: Option<Shown>,
     #[serde(default)]
     without: Vec<String>,
-    pause: Option<Shown>,
 }
 
 fn new_arguments(
@@ -68,7 +89,7 @@ fn new_arguments(
     let (name, kind, set) = (
         queue.name(),
         type_name(queue.settings.kind),
-        site.arguments()?,
+        site.arguments(&args.argument)?,
     );
     if set.get(TYPE).is_some_and(|it| it != kind) || args.without.iter().any(|key| key == TYPE) {
         return site.checks.refuse(
@@ -113,8 +134,11 @@ fn difference(from: &Keys, to: &Keys) -> (Vec<String>, Vec<String>) {
     )
 }
 
-pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let args: RedeclareArgs = target.action.read()?;
+pub(crate) fn plan(
+    target: Target<'_>,
+    args: &RedeclareArgs,
+    consent: Consent,
+) -> Result<Draft, Refusal> {
     let name = args.queue.clone();
     // A classic queue is created on the member through which it is declared.
     let home = home(target.model, &args.vhost, &name);
@@ -127,7 +151,7 @@ pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusa
         );
     }
     let old = site.require_queue(&name)?;
-    let arguments = new_arguments(&mut site, &args, &old)?;
+    let arguments = new_arguments(&mut site, args, &old)?;
     let (set, removed) = difference(old.arguments(), &arguments);
     if is_unavailable(&old.row) {
         return crashed(site, &old, &arguments, consent);
@@ -153,7 +177,7 @@ pub(crate) fn plan(target: Target<'_>, consent: Consent) -> Result<Draft, Refusa
             Vec::new(),
         );
     }
-    moved(site, &args, &old, &arguments, consent)
+    moved(site, args, &old, &arguments, consent)
 }
 
 /// The member of a classic queue.

@@ -8,7 +8,7 @@ use rmqtop_forecast::routing::topology;
 use rmqtop_forecast::{QueueAdvice, Readiness};
 use rmqtop_model::Resource;
 
-pub(crate) static ADVICE: CatalogEntry = RunbookSpec {
+pub(crate) static ADVICE: RunbookSpec = RunbookSpec {
     name: "quorum-advice",
     group: Group::Upgrades,
     words: "find queues fit for quorum; changes nothing",
@@ -21,19 +21,19 @@ pub(crate) static ADVICE: CatalogEntry = RunbookSpec {
     harm: |_| Harm::None,
     forbids: no_member_runs,
     is_advice: true,
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Of(SourceKind::OperatorPolicies),
+            Ask::Of(SourceKind::Channels),
+            Ask::Of(SourceKind::NodeRelease),
+        ],
+        looks_into,
+        follow_ups: |asked| [whole_vhosts(asked), vec![Fact::Declarations(None)]].concat(),
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Of(SourceKind::OperatorPolicies),
-        Ask::Of(SourceKind::Channels),
-        Ask::Of(SourceKind::NodeRelease),
-    ],
-    looks_into,
-    follow_ups: |asked| [whole_vhosts(asked), vec![Fact::Declarations(None)]].concat(),
-    ..API_ONLY
-});
+};
 
 pub(super) fn looks_into(action: &Action) -> Vec<Subject> {
     let own = action.vhost().cloned().map(Subject::Vhost);

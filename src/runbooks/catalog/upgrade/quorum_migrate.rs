@@ -7,7 +7,6 @@ use super::migration_checks::{
 };
 use super::migration_queues::{MigratedQueues, markers};
 use super::{migration_effects, migration_policies, quorum_advice};
-use crate::action::Options;
 use crate::arguments::consent::{self, ACCEPT_LOSS, Consent};
 use crate::catalog::clients::connection_limit;
 use crate::catalog::messages::amqp_access;
@@ -21,7 +20,7 @@ use rmqtop_forecast::Topology;
 use rmqtop_forecast::routing::topology;
 use rmqtop_model::{Goal, LimitOwner, PastMigration, Pause};
 
-pub(crate) static MIGRATE: CatalogEntry = RunbookSpec {
+pub(crate) static MIGRATE: RunbookSpec = RunbookSpec {
     name: "quorum-migrate",
     group: Group::Upgrades,
     words: "turn classic queues into quorum queues",
@@ -80,9 +79,9 @@ pub(crate) static MIGRATE: CatalogEntry = RunbookSpec {
     forbids: no_member_runs,
     // The rate of a publisher that has stopped takes this long to reach 0.
     patience: Duration::from_secs(20),
+    requires: NEEDS,
     ..USUAL
-}
-.requires(NEEDS);
+};
 
 pub(super) const NEEDS: Requirements = Requirements {
     asks: &[
@@ -119,10 +118,10 @@ const DEADLINE: Duration = Duration::from_hours(24);
 
 /// The journal of a run to undo, the virtual host, and the journals of its unfinished migrations.
 fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
-    let Action::QuorumMigrate { vhost, .. } = action.base() else {
+    let Action::QuorumMigrate { vhost, .. } = action else {
         return Vec::new();
     };
-    let vhost = match action.options().undo.clone() {
+    let vhost = match action.reverts().cloned() {
         None => vhost,
         Some(run) => match model.migrations.get(&run) {
             Some(Ok(past)) => &past.vhost,
@@ -139,12 +138,8 @@ fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
 }
 
 /// The migration that `--undo` names.
-fn undone<'a>(
-    target: Target<'a>,
-    options: &Options,
-    vhost: &VhostName,
-) -> Result<Option<&'a PastMigration>, Refusal> {
-    let Some(run) = &options.undo else {
+fn undone<'a>(target: Target<'a>, vhost: &VhostName) -> Result<Option<&'a PastMigration>, Refusal> {
+    let Some(run) = target.action.reverts() else {
         return Ok(None);
     };
     let (why, instead) = match target.model.migrations.get(run) {
@@ -186,8 +181,8 @@ pub(crate) fn plan(
     pause: Option<&Shown>,
     consent: Consent,
 ) -> Result<Draft, Refusal> {
-    let (Target { model, now, .. }, options) = (target, target.action.options());
-    let past = undone(target, options, vhost)?;
+    let Target { model, now, .. } = target;
+    let past = undone(target, vhost)?;
     let vhost = past.map_or(vhost, |it| &it.vhost);
     let mut checks = changing(target, [vhost.0.raw()])?;
     check_cluster(target, &mut checks)?;
@@ -225,7 +220,7 @@ pub(super) fn replace(
     (mut selection, pause): (MigratedQueues<'_>, Option<Pause>),
     (known, consent): (Vec<Judgement>, Consent),
 ) -> Result<Draft, Refusal> {
-    let (model, options) = (target.model, target.action.options());
+    let model = target.model;
     let lost = if pause.is_some() {
         Some(lost_in_a_pause(topology))
     } else {
@@ -259,7 +254,7 @@ pub(super) fn replace(
         pause,
         exchanges,
         goal: selection.goal,
-        undoes: options.undo.clone(),
+        undoes: target.action.reverts().cloned(),
         max_message_size: model.max_message_size(),
         can_mute_all: matches!(&model.declarations, Some(Ok(it)) if !it.has_external_users),
         redeclares: selection.redeclares,

@@ -12,7 +12,7 @@ use rmqtop_model::cluster::upgrade_paths::way;
 use rmqtop_model::text::format::bytes;
 use rmqtop_model::{ReleaseSeries, Resource, Stamp, Version};
 
-pub(crate) static UPGRADE: CatalogEntry = RunbookSpec {
+pub(crate) static UPGRADE: RunbookSpec = RunbookSpec {
     name: "upgrade",
     known_as: &["apt upgrade"],
     group: Group::Upgrades,
@@ -61,33 +61,38 @@ pub(crate) static UPGRADE: CatalogEntry = RunbookSpec {
     outside: Some(Outside {
         programs: &[Program::Broker],
         why: "whose release comes from its image",
-        instead: || advice!(
-            "follow {}: drain, {}, replace the container, {}",
-            Runbook::UpgradeAdvice.named(),
-            Runbook::StopNode.named(),
-            Runbook::StartNode.named()
-        ),
+        instead: || {
+            advice!(
+                "follow {}: drain, {}, replace the container, {}",
+                Runbook::UpgradeAdvice.named(),
+                Runbook::StopNode.named(),
+                Runbook::StartNode.named()
+            )
+        },
     }),
+    requires: Requirements {
+        asks: &[
+            Ask::Queues,
+            Ask::Maintenance,
+            Ask::Mirrors,
+            Ask::Of(SourceKind::OperatorPolicies),
+            Ask::Of(SourceKind::Connections),
+            Ask::Of(SourceKind::Channels),
+            Ask::Of(SourceKind::NodeRelease),
+            Ask::Of(SourceKind::Settings),
+            Ask::Of(SourceKind::Data),
+            Ask::Of(SourceKind::DataSpace),
+        ],
+        looks_into: |_| vec![Subject::Resources(Resource::Flags)],
+        follow_ups: whole_vhosts,
+        optional_tag: Some((
+            ADMINISTRATOR,
+            "on RabbitMQ 3.x, to read feature flags and synchronise mirrors",
+        )),
+        ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Upgrade, Tool::Queues])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Queues,
-        Ask::Maintenance,
-        Ask::Mirrors,
-        Ask::Of(SourceKind::OperatorPolicies),
-        Ask::Of(SourceKind::Connections),
-        Ask::Of(SourceKind::Channels),
-        Ask::Of(SourceKind::NodeRelease),
-        Ask::Of(SourceKind::Settings),
-        Ask::Of(SourceKind::Data),
-        Ask::Of(SourceKind::DataSpace),
-    ],
-    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
-    follow_ups: whole_vhosts,
-    optional_tag: Some((ADMINISTRATOR, "on RabbitMQ 3.x, to read feature flags and synchronise mirrors")),
-    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Upgrade, Tool::Queues])
-});
+};
 
 const COMMAND_DEADLINE: Duration = Duration::from_secs(3600);
 const BOOT_DEADLINE: Duration = Duration::from_mins(15);

@@ -8,7 +8,7 @@ use crate::prelude::*;
 use rmqtop_model::cluster::upgrade_paths::{ALL_UPGRADES, NEWEST, way};
 use rmqtop_model::{ReleaseSeries, Resource, Upgrade, Version};
 
-pub(crate) static UPGRADE_ADVICE: CatalogEntry = RunbookSpec {
+pub(crate) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
     name: "upgrade-advice",
     known_as: &["apt list --upgradable"],
     words: "show the upgrade path; changes nothing",
@@ -31,23 +31,23 @@ pub(crate) static UPGRADE_ADVICE: CatalogEntry = RunbookSpec {
     harm: |_| Harm::None,
     forbids: no_member_runs,
     is_advice: true,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Policies),
+            Ask::Of(SourceKind::OperatorPolicies),
+            Ask::Maintenance,
+            Ask::Queues,
+            Ask::Of(SourceKind::Connections),
+            Ask::Of(SourceKind::Channels),
+            Ask::Of(SourceKind::NodeRelease),
+            Ask::Of(SourceKind::Settings),
+        ],
+        looks_into: |_| vec![Subject::Resources(Resource::Flags)],
+        follow_ups: whole_vhosts,
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Policies),
-        Ask::Of(SourceKind::OperatorPolicies),
-        Ask::Maintenance,
-        Ask::Queues,
-        Ask::Of(SourceKind::Connections),
-        Ask::Of(SourceKind::Channels),
-        Ask::Of(SourceKind::NodeRelease),
-        Ask::Of(SourceKind::Settings),
-    ],
-    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
-    follow_ups: whole_vhosts,
-    ..API_ONLY
-});
+};
 
 /// The oldest release that a member runs, and the upgrades from there. A mixed cluster first finishes the one
 /// that has begun.

@@ -24,7 +24,7 @@ use rmqtop_model::{
     Admission, DefinedObject, Definitions, DefinitionsPart, Feature, PolicyRule, SavedDefinitions,
 };
 
-pub(crate) static RESTORE: CatalogEntry = RunbookSpec {
+pub(crate) static RESTORE: RunbookSpec = RunbookSpec {
     name: "definitions-restore",
     known_as: &["import_definitions"],
     group: Group::Definitions,
@@ -44,33 +44,36 @@ pub(crate) static RESTORE: CatalogEntry = RunbookSpec {
             help: "the virtual host to restore into; from an export of a whole cluster, restore only this one",
             ..VHOST
         },
-        Arg { help: "restores only what this run deleted, and overwrites nothing", ..UNDO },
+        Arg {
+            help: "restores only what this run deleted, and overwrites nothing",
+            ..UNDO
+        },
         ACCEPT_LOSS,
     ],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::Links),
+            Ask::Of(SourceKind::Definitions),
+            Ask::Of(SourceKind::OperatorPolicies),
+        ],
+        follow_ups,
+        tags: &[ADMINISTRATOR],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::Links),
-        Ask::Of(SourceKind::Definitions),
-        Ask::Of(SourceKind::OperatorPolicies),
-    ],
-    follow_ups,
-    tags: &[ADMINISTRATOR],
-    ..API_ONLY
-});
+};
 
 /// The export, and then the virtual hosts whose messages it may affect.
 fn follow_ups(Asked { action, model, .. }: Asked<'_>) -> Vec<Fact> {
-    let Action::DefinitionsRestore { from } = action.base() else {
+    let Action::DefinitionsRestore { from, vhost, .. } = action else {
         return Vec::new();
     };
     let (Some(Ok(saved)), Some(live)) = (&model.saved_definitions, model.definitions.last()) else {
         return vec![Fact::Export {
             from: from.clone(),
-            vhost: action.options().vhost.clone(),
+            vhost: vhost.as_ref().map(|vhost| vhost.0.raw().to_owned()),
         }];
     };
     let saved = &saved.definitions;
@@ -317,7 +320,7 @@ pub(crate) fn plan(target: Target<'_>, from: &Shown, consent: Consent) -> Result
     }
     if let Some(changed) = changes
         .differing()
-        .filter(|_| target.action.options().undo.is_some())
+        .filter(|_| target.action.reverts().is_some())
     {
         return Err(changed_since(
             target.action,

@@ -5,7 +5,7 @@ use crate::catalog::policy::VHOST;
 use crate::prelude::*;
 use rmqtop_commands::shell::argv;
 
-pub(crate) static SAVE: CatalogEntry = RunbookSpec {
+pub(crate) static SAVE: RunbookSpec = RunbookSpec {
     name: "definitions-save",
     known_as: &["export_definitions", "backup"],
     group: Group::Definitions,
@@ -25,17 +25,17 @@ pub(crate) static SAVE: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
-    ..USUAL
-}
-.requires(Requirements {
-    follow_ups: |asked| {
-        let Action::DefinitionsSave { output, .. } = asked.action else {
-            return Vec::new();
-        };
-        Vec::from_iter(output.as_ref().map(|it| Fact::NewFile(it.raw().to_owned())))
+    requires: Requirements {
+        follow_ups: |asked| {
+            let Action::DefinitionsSave { output, .. } = asked.action else {
+                return Vec::new();
+            };
+            Vec::from_iter(output.as_ref().map(|it| Fact::NewFile(it.raw().to_owned())))
+        },
+        ..API_ONLY
     },
-    ..API_ONLY
-});
+    ..USUAL
+};
 
 pub(crate) fn plan(
     target: Target<'_>,

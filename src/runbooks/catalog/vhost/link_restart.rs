@@ -7,7 +7,7 @@ use rmqtop_commands::shell::argv::quoted;
 use rmqtop_model::definitions::policy::given_name;
 use rmqtop_model::{BrokerLink, LinkKind};
 
-pub(crate) static RESTART: CatalogEntry = RunbookSpec {
+pub(crate) static RESTART: RunbookSpec = RunbookSpec {
     name: "link-restart",
     known_as: &["restart_shovel", "restart_federation_link"],
     group: Group::Definitions,
@@ -35,13 +35,13 @@ pub(crate) static RESTART: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[Ask::Of(SourceKind::Links)],
+        tags: &[ADMINISTRATOR],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[Ask::Of(SourceKind::Links)],
-    tags: &[ADMINISTRATOR],
-    ..API_ONLY
-});
+};
 
 const DEADLINE: Duration = Duration::from_secs(20);
 /// A link that fails on its first message runs for a moment.

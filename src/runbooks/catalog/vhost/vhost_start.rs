@@ -4,11 +4,11 @@ use crate::catalog::policy::{VHOST, changing};
 use crate::prelude::*;
 use crate::steps::request::{Expected, Proof, RequestStep};
 use rmqtop_commands::broker::api::path;
-use rmqtop_commands::{ApiCall, Disrupts, Method, Request, Right};
+use rmqtop_commands::{Disrupts, Method, Request, Right};
 use rmqtop_model::{LimitOwner, Resource};
 use serde_json::json;
 
-pub(crate) static START: CatalogEntry = RunbookSpec {
+pub(crate) static START: RunbookSpec = RunbookSpec {
     name: "vhost-start",
     known_as: &["restart_vhost"],
     group: Group::Definitions,
@@ -36,27 +36,23 @@ pub(crate) static START: CatalogEntry = RunbookSpec {
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::VirtualHosts),
+            Ask::Of(SourceKind::Limits),
+        ],
+        looks_into: |_| vec![Subject::Resources(Resource::Vhosts)],
+        tags: &[ADMINISTRATOR],
+        ..API_ONLY
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::VirtualHosts),
-        Ask::Of(SourceKind::Limits),
-    ],
-    looks_into: |_| vec![Subject::Resources(Resource::Vhosts)],
-    tags: &[ADMINISTRATOR],
-    ..API_ONLY
-});
+};
 
 /// It recovers its queues from disk first.
 const DEADLINE: Duration = Duration::from_secs(300);
 
 fn step(target: Target<'_>, vhost: &VhostName, node: &NodeName) -> Step {
     let object = path(["vhosts", vhost.0.raw()]);
-    let released = ApiCall::StartVhost {
-        vhost: vhost.clone(),
-        node: node.clone(),
-    };
     RequestStep {
         id: format!("start {node}"),
         title: format!("start the vhost {vhost} on {node}"),
@@ -77,7 +73,6 @@ fn step(target: Target<'_>, vhost: &VhostName, node: &NodeName) -> Step {
                 [(format!("/cluster_state/{node}"), json!("running"))].into_map(),
             ),
         },
-        replaces: Some((released, Question::vhost_runs(vhost, node))),
     }
     .at(target)
 }

@@ -19,7 +19,7 @@ use rmqtop_model::hosts::config_files::PASSWORD;
 use rmqtop_model::{ConfigKind, FailureKind, FileContent, HostAddress, RunId, VrrpInstance};
 use std::net::IpAddr;
 
-pub(crate) static VIP_DEPLOY: CatalogEntry = RunbookSpec {
+pub(crate) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
     name: "vip-deploy",
     known_as: &["keepalived.conf"],
     group: Group::Front,
@@ -67,18 +67,18 @@ pub(crate) static VIP_DEPLOY: CatalogEntry = RunbookSpec {
             )
         },
     }),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::ConfigCheck),
+            Ask::Of(SourceKind::Canary),
+            Ask::Of(SourceKind::Settings),
+        ],
+        tags: &[],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-        Ask::Of(SourceKind::Canary),
-        Ask::Of(SourceKind::Settings),
-    ],
-    tags: &[],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 /// The virtual router id if the configuration gives none.
 const ROUTER_ID: u8 = 51;

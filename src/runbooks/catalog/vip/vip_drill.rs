@@ -16,7 +16,7 @@ impl Drill {
     pub(crate) const REPAIR_STEP: &str = "mend";
 }
 
-pub(crate) static VIP_DRILL: CatalogEntry = RunbookSpec {
+pub(crate) static VIP_DRILL: RunbookSpec = RunbookSpec {
     name: "vip-drill",
     known_as: &["failover test"],
     group: Group::Front,
@@ -41,7 +41,7 @@ pub(crate) static VIP_DRILL: CatalogEntry = RunbookSpec {
         ACCEPT_SIDE_EFFECTS,
     ],
     harm: |_| Harm::Disruption,
-    forbids: VIP_MOVE.spec.forbids,
+    forbids: VIP_MOVE.forbids,
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
         why: "which systemd would not start again if the drill were interrupted",
@@ -56,16 +56,16 @@ pub(crate) static VIP_DRILL: CatalogEntry = RunbookSpec {
             )
         },
     }),
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::Settings),
+        ],
+        tags: &[],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::Settings),
-    ],
-    tags: &[],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 /// Members count each other as gone after 45 seconds at the earliest, unless `net_ticktime` is changed.
 const LONGEST_CUT: Duration = Duration::from_secs(40);

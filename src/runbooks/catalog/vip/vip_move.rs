@@ -5,7 +5,7 @@ use crate::conditions::judge::{fresh, front};
 use crate::prelude::*;
 use rmqtop_model::{Preempts, VipView};
 
-pub(crate) static VIP_MOVE: CatalogEntry = RunbookSpec {
+pub(crate) static VIP_MOVE: RunbookSpec = RunbookSpec {
     name: "vip-move",
     known_as: &["failover"],
     group: Group::Front,
@@ -28,17 +28,17 @@ pub(crate) static VIP_MOVE: CatalogEntry = RunbookSpec {
         let none = || "your configuration names no VIP".to_owned();
         asked.model.inventory.vips.is_empty().then(none)
     },
+    requires: Requirements {
+        asks: &[
+            Ask::Of(SourceKind::ConfigFiles),
+            Ask::Of(SourceKind::Canary),
+            Ask::Of(SourceKind::Settings),
+        ],
+        tags: &[],
+        ..on_hosts(&[Tool::Service])
+    },
     ..USUAL
-}
-.requires(Requirements {
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::Canary),
-        Ask::Of(SourceKind::Settings),
-    ],
-    tags: &[],
-    ..on_hosts(&[Tool::Service])
-});
+};
 
 /// A holder that stops announces it, and another host takes over within a second; every host is polled
 /// once a second.

@@ -110,7 +110,7 @@ pub(crate) fn replicas(target: Target<'_>) -> Judgement {
         count(impact.quorum.len(), "quorum queue")
     );
     // A change of type gives those replicas back.
-    if impact.even == 0 || matches!(target.action.base(), Action::NodeType { .. }) {
+    if impact.even == 0 || matches!(target.action, Action::NodeType { .. }) {
         return yes(words);
     }
     let even = format!(

@@ -19,6 +19,7 @@ macro_rules! questions {
             $($(#[$doc])* $name $({ $($(#[$serde])* $field: $type),* })?,)*
         }
 
+        #[expect(dead_code, reason = "some questions are only read from old journals")]
         impl Question {$($(
             pub(crate) fn $make($($field: impl Borrow<$type>),*) -> Self {
                 Self::$name { $($field: ToOwned::to_owned($field.borrow())),* }

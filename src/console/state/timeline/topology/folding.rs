@@ -2,7 +2,7 @@
 
 use super::{EntryForm, TopologyChange};
 use crate::state::timeline::{Changes, Event};
-use rmqtop_diagnosis::{Change, Finding};
+use rmqtop_diagnosis::Change;
 use rmqtop_model::changes::change_log::topology::placed;
 use rmqtop_model::queues::family;
 use rmqtop_model::{Item, Moment, ObjectKind, Shown, Subject, Verb};
@@ -47,7 +47,7 @@ impl EntryForm {
 
 impl Changes {
     /// Whether `change` opens or closes the finding of one queue of a family.
-    pub(crate) fn is_folded(&mut self, change: &Change, drafts: &[Finding]) -> bool {
+    pub(crate) fn is_folded(&mut self, change: &Change) -> bool {
         if let Change::FindingClosed { finding, .. } = change {
             return self
                 .folded
@@ -56,7 +56,7 @@ impl Changes {
         let Change::FindingOpened { finding } = change else {
             return false;
         };
-        let is_folded = finding.draft_in(drafts).is_in_family;
+        let is_folded = finding.is_in_family;
         self.folded
             .extend(is_folded.then(|| (finding.id.clone(), finding.subject.clone())));
         is_folded

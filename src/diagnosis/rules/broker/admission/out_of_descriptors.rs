@@ -1,7 +1,7 @@
 //! Owns S15: a member has no file descriptor left for a new client. Its management API needs descriptors too,
 //! so the evidence comes from its host.
 
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::broker::admission;

@@ -1,7 +1,7 @@
 //! Owns S17: a host answers, but not whether its member turns clients away.
 
 use crate::causes::cause::NextStep;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::model::freshness_limit;

@@ -2,7 +2,7 @@
 //! Something is the cause only if it is large, and the alarm would end without it.
 
 use crate::causes::cause::Cause;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::broker::{alarm, hogs};
 use crate::rules::flow::drain::{needs_permission, on_queue};
 use rmqtop_commands::shell::argv::quoted;

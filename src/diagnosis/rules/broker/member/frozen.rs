@@ -3,7 +3,7 @@
 
 use crate::causes::cause::Cause;
 use crate::findings::Severity;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::rules::Rule;
 use rmqtop_model::{FailureKind, HostEntry, HostName, Model, Moment, NodeState, NodeView};
 

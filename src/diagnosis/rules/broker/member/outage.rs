@@ -3,7 +3,7 @@
 
 use crate::causes::cause::{Cause, NextStep};
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::remedies::next::{on_cluster, on_member};
 use crate::remedies::remedy::Remedy;
 use crate::rules::Rule;

@@ -5,7 +5,7 @@ use super::remedy::{answer, diagnosis, is_first_restart, is_forgotten};
 use super::{frozen, waits};
 use crate::causes::cause::{Cause, NextStep, Why};
 use crate::findings::Severity;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::remedies::remedy::Remedy;
 use crate::rules::Rule;
 use crate::rules::broker::admission;

@@ -3,7 +3,7 @@
 
 use super::{cause, is_reserve};
 use crate::findings::Severity;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::remedies::next;
 use crate::rules::front::balancer;
 use crate::rules::{Rule, holder};

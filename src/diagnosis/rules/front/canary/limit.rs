@@ -2,7 +2,7 @@
 
 use super::{by_reason, ways};
 use crate::findings::Severity;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::rules::Rule;
 use rmqtop_model::{FailureKind, Greeting, Model, Moment, SourceFailure, Subject};
 

@@ -2,7 +2,7 @@
 
 use crate::causes::cause::Cause;
 use crate::findings::Severity;
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use crate::rules::symptoms::ports;
 use rmqtop_model::haproxy::server_mapping;

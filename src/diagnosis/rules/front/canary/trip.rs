@@ -2,7 +2,7 @@
 
 use super::ways;
 use crate::causes::cause::Cause;
-use crate::findings::draft::{Finding, Root};
+use crate::findings::finding::{Finding, Root};
 use crate::findings::{Severity, is_blind};
 use crate::rules::Rule;
 use rmqtop_model::inventory::CANARY_PERMISSIONS;

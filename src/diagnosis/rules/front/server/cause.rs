@@ -5,7 +5,7 @@
 use super::Sight;
 use super::repair::{HttpAnswer, http_answer};
 use crate::causes::cause::{Cause, Evidence};
-use crate::findings::draft::Finding;
+use crate::findings::finding::Finding;
 use rmqtop_model::changes::span;
 use rmqtop_model::haproxy::server_mapping::port_of;
 use rmqtop_model::text::words::and;

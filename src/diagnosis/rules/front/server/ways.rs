@@ -3,7 +3,7 @@
 
 use super::{ServerViews, Sight, aside, cause, collect};
 use crate::causes::cause::{Evidence, NextStep};
-use crate::findings::draft::Root;
+use crate::findings::finding::Root;
 use crate::remedies::remedy::Remedy;
 use crate::rules::Rule;
 use rmqtop_model::{

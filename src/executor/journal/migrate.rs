@@ -1,7 +1,7 @@
-//! Owns the differences between an event and its text in the journals of earlier releases. An old text
-//! is migrated as it is read; the file never changes, so its checksums and its copies stay valid.
+//! Reads the events of earlier releases. An old text is migrated as it is read; the file never changes, so its
+//! checksums and its copies stay valid. A field that was only added or renamed has a serde default or alias instead.
 
-use rmqtop_runbooks::{RunEvent, RunEventKind};
+use rmqtop_runbooks::RunEvent;
 use serde_json::{Value, json};
 
 /// The fields of a step that hold questions.
@@ -11,34 +11,31 @@ const CONDITIONS: [&str; 3] = ["before", "already", "after"];
 pub(super) fn read(text: &str) -> serde_json::Result<RunEvent> {
     serde_json::from_str(text).or_else(|error| {
         let mut event: Value = serde_json::from_str(text)?;
-        match steps(&mut event).and_then(|steps| name_spared_servers(steps)) {
+        let Some(steps) = steps(&mut event) else {
+            return Err(error);
+        };
+        drop_second_calls(steps);
+        match name_spared_servers(steps) {
             Some(()) => serde_json::from_value(event),
             None => Err(error),
         }
     })
 }
 
-/// The text of an event. It leaves out `change.haproxy.socket`: another machine may read the copies on the
-/// hosts with a release that takes it for a second `via`, and would call the journal damaged.
-pub(super) fn write(event: &RunEvent) -> serde_json::Result<String> {
-    if !matches!(
-        event.what,
-        RunEventKind::Announced { .. } | RunEventKind::Amended(_)
-    ) {
-        return serde_json::to_string(event);
-    }
-    let mut event = serde_json::to_value(event)?;
-    for step in steps(&mut event).into_iter().flatten() {
-        if let Some(Value::Object(set)) = step.pointer_mut("/change/haproxy") {
-            set.remove("socket");
-        }
-    }
-    serde_json::to_string(&event)
-}
-
 /// The steps of the plan that an event announces.
 fn steps(event: &mut Value) -> Option<&mut Vec<Value>> {
     event.pointer_mut("/what/plan/steps")?.as_array_mut()
+}
+
+/// Some steps had the same call in an older form beside their request.
+fn drop_second_calls(steps: &mut [Value]) {
+    for step in steps {
+        if let Some(Value::Object(call)) = step.pointer_mut("/change/api/call")
+            && call.contains_key("request")
+        {
+            call.retain(|name, _| name == "request");
+        }
+    }
 }
 
 /// Replaces each `balancers-spare` with a `server-spared` for each of its load balancers.

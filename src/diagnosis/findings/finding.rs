@@ -1,5 +1,5 @@
-//! A finding in its typed form, and all that a check needs to build one. The passes of `findings::drafts`
-//! complete it; the console, the commands and the timeline read it.
+//! A finding, and all that a check needs to build one. The passes in `findings` complete it; the console, the
+//! commands and the timeline read it.
 
 use super::claims::Claim;
 use super::{Age, Severity};
@@ -17,13 +17,11 @@ use rmqtop_model::{
 };
 use rmqtop_runbooks::advice::repairs;
 
-/// Something that is wrong. The fields without a comment are those of `Finding`.
+/// Something that is wrong. `FindingReport` explains the fields that have no comment.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Finding {
     pub rule: Rule,
-    /// The id of a finding that a caller of the library has passed in.
-    pub(crate) foreign_id: Option<String>,
     pub severity: Severity,
     pub subject: Subject,
     /// What else carries it in a list, such as the application that consumes its queue.
@@ -35,7 +33,7 @@ pub struct Finding {
     pub title: String,
     pub impact: Vec<String>,
     pub evidence: Vec<Evidence>,
-    pub(crate) evidence_ages: Vec<Age>,
+    pub evidence_ages: Vec<Age>,
     /// Whether a request behind it failed on the dates of a certificate.
     pub(crate) blames_certificate: bool,
     /// Whether it quotes a member that got no answer from others.
@@ -103,7 +101,6 @@ impl Finding {
     pub fn new(rule: Rule, severity: Severity, subject: Subject, title: impl Into<String>) -> Self {
         Self {
             rule,
-            foreign_id: None,
             severity,
             subject,
             also_about: Vec::new(),
@@ -137,8 +134,8 @@ impl Finding {
     }
 
     /// The id of its rule, as it is printed.
-    pub fn id(&self) -> &str {
-        self.foreign_id.as_deref().unwrap_or(self.rule.id())
+    pub fn id(&self) -> &'static str {
+        self.rule.id()
     }
 
     pub(crate) fn as_root(&self) -> Root {

@@ -1,18 +1,21 @@
-//! The released form of a finding, for JSON and for callers of the library. It is made last, from a `Finding`.
+//! A finding in words: the JSON of `status`, `check` and `watch`, and what the timeline keeps of it.
 
-use super::draft::{Finding, Root};
+use super::finding::Finding;
 use super::{Age, Severity};
-use crate::causes::cause::{Cause, Proof};
 use crate::remedies::remedy::Remedy;
-use crate::rules::{Rule, Trait};
+use crate::rules::Rule;
 use jiff::Timestamp;
 use rmqtop_model::{Subject, subject};
 use serde::Serialize;
-use std::borrow::Cow;
 
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct FindingJson {
+pub struct FindingReport {
+    #[serde(skip)]
+    pub rule: Rule,
+    /// Whether its queue is one of a family that its root names.
+    #[serde(skip)]
+    pub is_in_family: bool,
     /// The rule id: `D…` for correlation rules; `N…`, `Q…`, `S…`, `V…` for plain states.
     pub id: String,
     /// Its severity.
@@ -32,7 +35,7 @@ pub struct FindingJson {
     pub causes: Vec<String>,
     /// The causes that are only suspected, each with what would prove it wrong.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub suspected: Vec<CauseJson>,
+    pub suspected: Vec<SuspectedCause>,
     /// The runbook that fixes it.
     pub runbook: Option<Remedy>,
     /// When it was first seen, according to the history.
@@ -48,12 +51,12 @@ pub struct FindingJson {
     pub consequences: Vec<String>,
     /// Its root cause; consequences are shown below their root and do not count.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub consequence_of: Option<RootJson>,
+    pub consequence_of: Option<RootReport>,
 }
 
 /// A finding that causes other findings.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct RootJson {
+pub struct RootReport {
     /// Its rule.
     pub id: String,
     /// Its subject.
@@ -63,7 +66,7 @@ pub struct RootJson {
 
 /// Why something is wrong, or what to check next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct CauseJson {
+pub struct SuspectedCause {
     /// The sentence.
     #[serde(rename = "cause")]
     pub words: String,
@@ -71,24 +74,11 @@ pub struct CauseJson {
     pub wrong_if: Option<String>,
 }
 
-impl From<String> for CauseJson {
-    fn from(words: String) -> Self {
-        let wrong_if = None;
-        Self { words, wrong_if }
-    }
-}
-
-impl From<&str> for CauseJson {
-    fn from(words: &str) -> Self {
-        words.to_owned().into()
-    }
-}
-
 impl Finding {
     /// Puts it into words.
-    pub fn release(&self) -> FindingJson {
+    pub fn report(&self) -> FindingReport {
         let suspected = self.causes.iter().filter(|cause| cause.is_guess());
-        let suspected = suspected.map(|cause| CauseJson {
+        let suspected = suspected.map(|cause| SuspectedCause {
             words: cause.to_string(),
             wrong_if: cause.wrong_if().cloned(),
         });
@@ -97,7 +87,9 @@ impl Finding {
             .iter()
             .map(|change| format!("just before: {change}"));
         let consequences = self.consequences.iter();
-        FindingJson {
+        FindingReport {
+            rule: self.rule,
+            is_in_family: self.is_in_family,
             id: self.id().to_owned(),
             severity: self.severity,
             subject: self.subject.clone(),
@@ -117,7 +109,7 @@ impl Finding {
             accepted: self.accepted.clone(),
             expected: self.expected,
             consequences: consequences.map(|rule| rule.id().to_owned()).collect(),
-            consequence_of: self.consequence_of.as_ref().map(|root| RootJson {
+            consequence_of: self.consequence_of.as_ref().map(|root| RootReport {
                 id: root.rule.id().to_owned(),
                 subject: root.subject.clone(),
             }),
@@ -125,74 +117,14 @@ impl Finding {
     }
 }
 
-impl FindingJson {
+impl FindingReport {
     /// Whether it raises an alert: it is not a consequence, not caused by our run, and not accepted.
     pub const fn counts(&self) -> bool {
         !self.expected && self.accepted.is_none() && self.consequence_of.is_none()
     }
 
-    /// Whether it reports a partition.
-    pub fn is_partition(&self) -> bool {
-        Rule::from_id(&self.id).has(Trait::Partition)
-    }
-
-    /// Whether it only says what happened lately, or what rmqtop does not look at.
-    pub fn is_note(&self) -> bool {
-        Rule::from_id(&self.id).is_note(self.severity)
-    }
-
-    /// What would prove one of its causes wrong, if that cause is only suspected.
-    pub fn disproof(&self, cause: &str) -> Option<String> {
-        self.cause(cause).disproof()
-    }
-
     /// The runbook that fixes it, as typed after `plan` or `run`.
     pub fn command(&self) -> Option<String> {
         Some(self.runbook.as_ref()?.on(&self.subject).to_string())
-    }
-
-    fn cause(&self, words: &str) -> Cause {
-        let suspected = self.suspected.iter().find(|cause| cause.words == words);
-        match suspected.and_then(|cause| cause.wrong_if.clone()) {
-            Some(wrong_if) => Cause::suspected("", words, wrong_if),
-            None => Cause::proved(Proof::Caller, words),
-        }
-    }
-
-    /// The draft among `known` that it was made from, unless a caller has built or changed it.
-    pub fn draft_in<'d>(&self, known: &'d [Finding]) -> Cow<'d, Finding> {
-        let alike = |draft: &&Finding| draft.id() == self.id && draft.subject == self.subject;
-        let own = known.iter().filter(alike).find(|draft| {
-            let released = draft.release();
-            let (first_seen, evidence) = (self.first_seen, self.evidence.clone());
-            // The history may have been noted since.
-            *self
-                == Self {
-                    evidence,
-                    first_seen,
-                    ..released
-                }
-        });
-        own.map_or_else(|| Cow::Owned(self.to_draft()), Cow::Borrowed)
-    }
-
-    /// A caller's finding as a draft. Its sentences are taken as they stand: each cause is known, and has no step.
-    pub fn to_draft(&self) -> Finding {
-        let root = self.consequence_of.clone();
-        let (rule, subject) = (Rule::from_id(&self.id), self.subject.clone());
-        let draft = Finding {
-            foreign_id: Some(self.id.clone()),
-            impact: self.impact.clone(),
-            evidence_ages: self.evidence_ages.clone(),
-            runbook: self.runbook.clone(),
-            first_seen: self.first_seen,
-            accepted: self.accepted.clone(),
-            expected: self.expected,
-            consequence_of: root.map(|root| Root::new(Rule::from_id(&root.id), root.subject)),
-            ..Finding::new(rule, self.severity, subject, &self.title)
-        };
-        draft
-            .evidence(self.evidence.clone())
-            .causes(self.causes.iter().map(|words| self.cause(words)))
     }
 }
