@@ -21,7 +21,7 @@ use rmqtop_model::{
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// A command that changes something. Only `executor` holds them, and `remote` runs them only with a
+/// A command that changes something. Only `executor` holds them, and `connections` runs them only with a
 /// `Permit`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -1,6 +1,6 @@
 //! Owns one SSH connection per host, through the system's `ssh` and its control socket. It is
 //! opened on first use, shared by all callers, and reopened after a loss; many commands run over it
-//! at once. Only typed argv goes over it, in the form of `invocation::delivery`.
+//! at once. Only typed argv goes over it, in the form of `shell::delivery`.
 
 mod change;
 mod forward;

@@ -1,4 +1,4 @@
-//! Owns the modals that can open above a pane, and their key handling. `view::modal` draws them.
+//! Owns the modals that can open above a pane, and their key handling. `view` draws them.
 
 pub(crate) mod columns;
 pub mod confirm;

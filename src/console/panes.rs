@@ -1,6 +1,5 @@
-//! Owns the table of panes. Each describes itself in a file of its own: its key and title, its
-//! lists with their columns, what `enter` shows for a row, and how it is drawn. To add one, copy
-//! `channels`.
+//! The table of panes, and what they share. Each describes itself in a file of its own: its key and title, its lists
+//! with their columns, what `enter` shows for a row, and how it is drawn.
 
 mod applications;
 pub(crate) mod channels;

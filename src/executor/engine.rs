@@ -1,6 +1,5 @@
-//! Owns the lifecycle of a run, for the console and the command line alike: observe, plan, review,
-//! lock, prepare, execute, follow, resume, abandon. Independent of the screen and of command-line
-//! arguments.
+//! The life of a run, for the console and the command line alike: observe, plan, review, lock, prepare, execute,
+//! follow, resume and abandon. It knows neither the screen nor any command-line argument.
 
 pub(crate) mod copies;
 pub mod follow;
@@ -42,8 +41,11 @@ const PAUSE: Duration = Duration::from_millis(500);
 pub fn empty_model(cluster: &Cluster) -> Model {
     let mut model = Model::new(cluster.inventory.clone());
     model.restrictions = cluster.restrictions();
-    let sender = cluster.canary.as_ref().filter(|it| it.round_trip);
-    model.canary_login = sender.map(|it| (Shown::new(&it.username), VhostName::new(&it.vhost)));
+    if let Some(canary) = &cluster.canary
+        && canary.round_trip
+    {
+        model.canary_login = Some((Shown::new(&canary.username), VhostName::new(&canary.vhost)));
+    }
     model
 }
 
@@ -149,7 +151,7 @@ impl Engine {
         self.fleet.survey(&kinds).await
     }
 
-    /// Like `plan`, with what the operator has attested, and with the plan's summary.
+    /// Plans `action` with what the operator has attested.
     pub async fn propose(
         &self,
         action: &Action,
@@ -240,8 +242,8 @@ impl Engine {
             if source.kind == SourceKind::Boot {
                 return boots.iter().any(|boot| boot.host == source.host);
             }
-            let mut own = stopped.iter().filter(|it| it.host == source.host);
-            own.any(|it| it.sources().contains(&source.kind))
+            let mut own = stopped.iter().filter(|program| program.host == source.host);
+            own.any(|program| program.sources().contains(&source.kind))
         };
         let weighing =
             Box::pin(self.weigh_side_effects(draft, attested.consent, (&mut model, now), begun));
@@ -249,7 +251,11 @@ impl Engine {
             self.fleet.awaiting(SourceKind::Queues, weighing),
             Box::pin(self.fleet.survey_of(is_asked)),
         );
-        let seen_at = inspected.iter().map(|it| it.at).max().unwrap_or(now);
+        let seen_at = inspected
+            .iter()
+            .map(|observation| observation.at)
+            .max()
+            .unwrap_or(now);
         for observation in inspected {
             model.apply(observation);
         }

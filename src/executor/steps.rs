@@ -1,5 +1,5 @@
-//! Owns one step of a run: checks, decides, acts once, and waits for the cluster to confirm.
-//! Records through the run it belongs to; never sends a change twice.
+//! One step of a run: it checks, decides, acts once, and waits for the cluster to confirm. It records through the run
+//! that it belongs to, and never sends a change twice.
 
 mod adverts;
 pub(crate) mod aftermath;
@@ -33,9 +33,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use words::{Answer, CommandEnd, LEFT_BEFORE, done, end_words, given_up, left_unconfirmed};
 
-/// The shortest and the longest pause between two checks; in between it is as long as the last
-/// check took, so that a slow cluster is not asked constantly.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+/// The bounds of the pause between two checks. In between it is as long as the last check took, so that a slow
+/// cluster is not asked constantly.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 /// How long a precheck is retried while it has too little data.
 const UNSEEN_FOR: Duration = Duration::from_secs(20);
 /// How long answers may have an unexpected shape, as they do for a moment while a node starts.
@@ -90,16 +91,16 @@ impl Run<'_> {
             step.leaves(),
             Some((ClusterPart::Broker(_), _) | (ClusterPart::Program(..), PartCondition::Stopped))
         ) && !step.is_restorative();
-        let check = self
-            .loss_check
-            .filter(|_| takes_out && self.sent == Sent::Something)?;
-        check.objection(index).await
+        if !takes_out || self.sent == Sent::Nothing {
+            return None;
+        }
+        self.loss_check?.objection(index).await
     }
 
     /// Reports the output of a command while it runs.
-    pub(crate) async fn listen(&mut self, step: usize, mut heard: watch::Receiver<String>) {
-        while heard.changed().await.is_ok() {
-            let text = heard.borrow_and_update().clone();
+    pub(crate) async fn listen(&mut self, step: usize, mut output: watch::Receiver<String>) {
+        while output.changed().await.is_ok() {
+            let text = output.borrow_and_update().clone();
             self.report_printed(step, &text);
             self.pass_on_tapped();
         }
@@ -135,20 +136,20 @@ impl Run<'_> {
     /// may leave a member stopped.
     pub(crate) async fn check(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let not_run = |reason: String| Some(StepOutcome::NotRun { reason });
-        let probes = || step.already.iter().chain(&step.before);
-        let mut also = BTreeSet::new();
+        let questions = || step.already.iter().chain(&step.before);
+        let mut extra_sources = BTreeSet::new();
         if self.sent == Sent::Nothing {
-            also.extend(fingerprint::NEEDS);
+            extra_sources.extend(fingerprint::NEEDS);
         }
-        if also.is_empty() && Needs::of(probes()).is_empty() {
+        if extra_sources.is_empty() && Needs::of(questions()).is_empty() {
             return None;
         }
-        let left = LEFT_BEFORE;
         let begun = Instant::now();
         let mut last_words = String::new();
         loop {
-            let Some(LookResult { model, rest }) = self.look(probes(), &also).await else {
-                return not_run(left.to_owned());
+            let Some(LookResult { model, rest }) = self.look(questions(), &extra_sources).await
+            else {
+                return not_run(LEFT_BEFORE.to_owned());
             };
             let now = (self.setting.clock)();
             // The run itself changes the cluster; after its first command only the preconditions
@@ -189,8 +190,8 @@ impl Run<'_> {
             }
             tokio::select! {
                 biased;
-                () = self.stopped() => return not_run(left.to_owned()),
-                () = sleep(PAUSE.1.max(rest)) => {}
+                () = self.stopped() => return not_run(LEFT_BEFORE.to_owned()),
+                () = sleep(LONGEST_PAUSE.max(rest)) => {}
             }
         }
     }
@@ -241,7 +242,7 @@ impl Run<'_> {
     ) -> Option<CommandOutcome> {
         let links = self.setting.links;
         let permit = Arc::clone(&self.permit);
-        let (printed, heard) = watch::channel(String::new());
+        let (printed, output) = watch::channel(String::new());
         self.printed = 0;
         let control = self.setting.control.clone();
         let watch = lookout.map(|lookout| lookout.watch(self.coverage.clone()));
@@ -249,8 +250,8 @@ impl Run<'_> {
         tokio::pin!(sending);
         let observing = async {
             match lookout {
-                Some(lookout) => self.keep_watch(index, lookout, heard).await,
-                None => self.look_on(index, step, heard).await,
+                Some(lookout) => self.keep_watch(index, lookout, output).await,
+                None => self.observe_command(index, step, output).await,
             }
         };
         tokio::select! {
@@ -279,7 +280,12 @@ impl Run<'_> {
 
     /// Reports the command's output and the state of the cluster while it runs, without drawing
     /// conclusions. Returns only if the operator left.
-    async fn look_on(&mut self, index: usize, step: &Step, mut heard: watch::Receiver<String>) {
+    async fn observe_command(
+        &mut self,
+        index: usize,
+        step: &Step,
+        mut output: watch::Receiver<String>,
+    ) {
         let kinds = Needs::of(&step.after).kinds;
         // A query that starts an Erlang VM on every host would slow down the step itself.
         // So would a list beside a request.
@@ -288,14 +294,14 @@ impl Run<'_> {
             .iter()
             .any(|kind| kind.is_costly() || (is_request && kind.is_listing()))
         {
-            return self.listen(index, heard).await;
+            return self.listen(index, output).await;
         }
         let mut last_words = String::new();
-        let mut pause = PAUSE.1;
+        let mut pause = LONGEST_PAUSE;
         loop {
             tokio::select! {
-                Ok(()) = heard.changed() => {
-                    let text = heard.borrow_and_update().clone();
+                Ok(()) = output.changed() => {
+                    let text = output.borrow_and_update().clone();
                     self.report_printed(index, &text);
                     continue;
                 }
@@ -314,7 +320,7 @@ impl Run<'_> {
                 self.emit(RunEventKind::Waiting { step: index, words });
             }
             // Give a slow cluster a pause as long as it took to answer.
-            pause = look_begun.elapsed().max(PAUSE.1).max(rest);
+            pause = look_begun.elapsed().max(LONGEST_PAUSE).max(rest);
         }
     }
 
@@ -336,13 +342,14 @@ impl Run<'_> {
             else {
                 return self.left(command.as_ref());
             };
-            let pause = look_begun.elapsed().clamp(PAUSE.0, PAUSE.1).max(rest);
+            let took = look_begun.elapsed();
+            let pause = took.clamp(SHORTEST_PAUSE, LONGEST_PAUSE).max(rest);
             let answer = self.felt(ask(&step.after, &model, (self.setting.clock)()));
             let is_patient =
                 self.plan.action.spec().takes_out && !step.goes_on && is_delayed(&answer, &model);
             let remaining =
                 (limit * if is_patient { PATIENCE } else { 1 }).saturating_sub(begun.elapsed());
-            match misshapen(&answer, step, &model, (self.setting.clock)()) {
+            match lasting_failure(&answer, step, &model, (self.setting.clock)()) {
                 None => readable_at = Instant::now(),
                 Some(words) if look_begun >= readable_at + MISSHAPEN_FOR => {
                     return self.give_up(step, &Answer::CannotTell(words), command, begun);
@@ -430,14 +437,14 @@ fn is_delayed(answer: &Answer, model: &Model) -> bool {
 
 /// The failure that leaves a step's goal unknown, if waiting cannot end it: an endpoint or a program is
 /// missing, or its answer has a shape that rmqtop does not know.
-fn misshapen(answer: &Answer, step: &Step, model: &Model, now: Moment) -> Option<String> {
+fn lasting_failure(answer: &Answer, step: &Step, model: &Model, now: Moment) -> Option<String> {
     if !matches!(answer, Answer::CannotTell(_)) {
         return None;
     }
     let open = Needs::of(
         step.after
             .iter()
-            .filter(|probe| probe.evaluate(model, now).verdict == Verdict::CannotTell),
+            .filter(|question| question.evaluate(model, now).verdict == Verdict::CannotTell),
     );
     // Whether an open question needs this source, and no other of its kind has answered.
     let is_missed = |source: &SourceId| {
@@ -459,11 +466,11 @@ fn misshapen(answer: &Answer, step: &Step, model: &Model, now: Moment) -> Option
     })
 }
 
-/// All probes must hold. A definite "no" outweighs an unknown.
-pub(crate) fn ask(probes: &[Question], model: &Model, now: Moment) -> Answer {
+/// All questions must hold. A definite "no" outweighs an unknown.
+pub(crate) fn ask(questions: &[Question], model: &Model, now: Moment) -> Answer {
     let (mut proof, mut not, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
-    for probe in probes {
-        let answer = probe.evaluate(model, now);
+    for question in questions {
+        let answer = question.evaluate(model, now);
         match answer.verdict {
             Verdict::Passed | Verdict::NotApplicable => proof.push(answer.words()),
             Verdict::Failed => not.push(answer.words()),
@@ -476,7 +483,7 @@ pub(crate) fn ask(probes: &[Question], model: &Model, now: Moment) -> Answer {
     } else if !unknown.is_empty() {
         Answer::CannotTell(unknown.join("; "))
     } else {
-        // Each changed line of a file is a probe, and all answer alike.
+        // Each changed line of a file is a question, and all answer alike.
         proof.dedup();
         Answer::Holds(proof)
     }

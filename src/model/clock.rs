@@ -1,5 +1,4 @@
-//! Owns the only reading of the clock. `model`, `findings`, `runbook`, `app` and `view` never call
-//! it: they get a `Moment` as an argument.
+//! The only reading of the clock. Pure code never calls it, and gets a `Moment` as an argument.
 
 use crate::moment::Moment;
 use jiff::Timestamp;

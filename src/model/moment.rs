@@ -1,6 +1,6 @@
 //! Owns the pair of clocks every observation carries.
 //!
-//! Nothing here reads a clock: `tui`, `cli`, `sources` and `executor` do, and pass the value on.
+//! Nothing here reads a clock: the terminal, `cli`, `sources` and `executor` do, and pass the value on.
 
 use crate::text::values;
 use jiff::Timestamp;

@@ -1,8 +1,4 @@
-//! Owns the planners: an action and the model go in, a plan or a refusal comes out. Pure; knows
-//! versions, hazards and the blast radius; does no I/O and reads no clock.
-//!
-//! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`), what it requires and its planner,
-//! and its line in the table of `catalog`: copy `rename_cluster`.
+//! Plans an action: it and the model go in, and a plan or a refusal comes out. Pure.
 
 use crate::action::{Action, Harm, Runbook};
 use crate::advice::names;

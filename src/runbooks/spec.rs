@@ -1,5 +1,5 @@
-//! Owns the definition of a runbook: one row with everything that all of its runs share. The row is in
-//! the runbook's own file, and the table in `runbook` lists it.
+//! The definition of a runbook: everything that all of its runs share. It stands in the runbook's own file, and the
+//! table in `catalog` lists it.
 
 use crate::action::{Action, Harm};
 use crate::arguments::consent::ACCEPT_LOSS;
@@ -15,7 +15,7 @@ use serde_json::{Map, Value};
 use std::fmt;
 use std::time::Duration;
 
-/// One runbook. The table in `runbook` names its planner.
+/// One runbook. The table in `catalog` names its planner.
 #[derive(Debug)]
 pub struct RunbookSpec {
     /// Its name on the command line, in menus and in journals.

@@ -1,5 +1,5 @@
 //! Owns the output of the simulated hosts: the text of `ip`, `systemctl`, `epmd`, `rabbitmqctl` and
-//! the scripts of `invocation`, for the current state of the cluster. Pure.
+//! the scripts of `scripts`, for the current state of the cluster. Pure.
 
 mod broker;
 mod disc;

@@ -1,7 +1,7 @@
-//! Owns the queries to HAProxy. Statistics come over HTTP, with the runtime socket as a fallback;
-//! server addresses and the limit of the process, which HTTP omits, come from the socket. If the page refuses connections,
-//! the client port is probed, because a disabled page does not mean that HAProxy is down. The VIPs
-//! are probed when there is no SSH to show which host holds them.
+//! Polls one HAProxy. Statistics come over HTTP, with the runtime socket as a fallback; server addresses and the limit
+//! of the process, which HTTP omits, come from the socket. If the page refuses connections, the client port is probed,
+//! because a disabled page does not mean that HAProxy is down. The VIPs are probed when there is no SSH to show which
+//! host holds them.
 
 mod counters;
 mod csv;
@@ -46,13 +46,13 @@ const KNOCK_LIMIT: Duration = Duration::from_secs(1);
 /// One HAProxy.
 #[derive(Debug)]
 pub(crate) struct Haproxy {
-    reach: HostAccess,
+    access: HostAccess,
     way: Way,
     entry: BalancerEntry,
     client: HttpClient,
     /// The address for clients, if declared.
     clients: Option<ClientAddress>,
-    learnt: Mutex<Learnt>,
+    cache: Mutex<Cache>,
     /// If the page has not responded within this time, the socket is queried too.
     patience: Duration,
 }
@@ -85,9 +85,10 @@ async fn knock(way: &Way, host: String, port: u16) -> Knock {
 /// Backend and server.
 type ServerId = (Shown, Shown);
 
-/// The addresses that the socket reported for exactly these servers.
+/// What is kept from one poll to the next.
 #[derive(Debug, Default)]
-struct Learnt {
+struct Cache {
+    /// As the socket last reported them.
     addresses: BTreeMap<ServerId, Option<Shown>>,
     ask_again: Option<Instant>,
     /// The limit of the process, if the socket last showed it reached.
@@ -102,14 +103,14 @@ struct Learnt {
 impl AskOne for Haproxy {
     async fn fetch_password(&self) -> Result<(), SourceFailure> {
         // The socket needs none.
-        if self.entry.socket.is_some() && self.reach.link.is_some() {
+        if self.has_socket() {
             return Ok(());
         }
         self.client.prepare().await
     }
 
     fn source(&self) -> SourceId {
-        self.reach.source(SourceKind::Haproxy)
+        self.access.source(SourceKind::Haproxy)
     }
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
@@ -119,7 +120,7 @@ impl AskOne for Haproxy {
                 ..report
             })),
             Err(failure) if failure.kind == FailureKind::Refused => {
-                Err(self.weighed(failure).await)
+                Err(self.explain_refusal(failure).await)
             }
             Err(failure) => Err(failure),
         }
@@ -140,28 +141,30 @@ impl AskOne for Haproxy {
 /// Asks whether a statistics page accepts commands from us.
 #[derive(Debug)]
 pub(crate) struct StatsAdmin {
-    of: Haproxy,
+    haproxy: Haproxy,
     url: String,
 }
 
 impl StatsAdmin {
     /// `None` if HAProxy has a socket, which runs prefer.
-    pub(crate) fn of(of: Haproxy) -> Option<Self> {
-        let is_needed = of.entry.socket.is_none();
-        let url = of.entry.stats_url.clone().filter(|_| is_needed)?;
-        Some(Self { of, url })
+    pub(crate) fn of(haproxy: Haproxy) -> Option<Self> {
+        if haproxy.entry.socket.is_some() {
+            return None;
+        }
+        let url = haproxy.entry.stats_url.clone()?;
+        Some(Self { haproxy, url })
     }
 }
 
 impl AskOne for StatsAdmin {
     fn source(&self) -> SourceId {
-        self.of.reach.source(SourceKind::StatsAdmin)
+        self.haproxy.access.source(SourceKind::StatsAdmin)
     }
 
     /// HAProxy shows its form only to a request that `stats admin` applies to.
     async fn ask(&self) -> Result<Payload, SourceFailure> {
         let page = self
-            .of
+            .haproxy
             .client
             .get(&format!("{};norefresh", self.url))
             .await?;
@@ -173,7 +176,7 @@ impl AskOne for StatsAdmin {
 
 impl Haproxy {
     pub(crate) fn new(
-        reach: HostAccess,
+        access: HostAccess,
         way: Way,
         entry: BalancerEntry,
         page: Page,
@@ -182,22 +185,27 @@ impl Haproxy {
         let url = entry.stats_url.as_deref().unwrap_or_default();
         Self {
             client: HttpClient::for_page(url, page, LIMITS).by([(url.to_owned(), way.clone())]),
-            reach,
+            access,
             way,
             entry,
             clients,
-            learnt: Mutex::default(),
+            cache: Mutex::default(),
             patience: STAGGER,
         }
+    }
+
+    fn has_socket(&self) -> bool {
+        self.entry.socket.is_some() && self.access.link.is_some()
     }
 
     async fn ask_both_ways(&self) -> Result<BalancerReport, SourceFailure> {
         let Some(url) = &self.entry.stats_url else {
             return self.over_socket().await;
         };
-        let (page, socket) = (self.over_http(url), self.over_socket());
+        let page = self.over_http(url);
+        let socket = self.over_socket();
         tokio::pin!(page, socket);
-        let has_socket = self.entry.socket.is_some() && self.reach.link.is_some();
+        let has_socket = self.has_socket();
         let failure = match timeout(self.patience, &mut page).await {
             Ok(Ok(report)) => return Ok(self.with_addresses(report, socket).await),
             Ok(Err(failure)) => failure,
@@ -206,16 +214,16 @@ impl Haproxy {
                 return tokio::select! {
                     page = &mut page => match page {
                         Ok(report) => Ok(self.with_addresses(report, socket).await),
-                        Err(failure) => socket.await.map_err(|other| both(&failure, &other)),
+                        Err(failure) => socket.await.map_err(|other| combined_failure(&failure, &other)),
                     },
                     report = &mut socket => match report {
                         Ok(mut report) => {
-                            self.learn(&mut report.clone(), Some(&mut report));
+                            self.cache_addresses(&mut report.clone(), Some(&mut report));
                             Ok(report)
                         }
                         Err(other) => match page.await {
                             Ok(report) => Ok(self.with_addresses(report, ready(Err(other))).await),
-                            Err(failure) => Err(both(&failure, &other)),
+                            Err(failure) => Err(combined_failure(&failure, &other)),
                         },
                     },
                 };
@@ -225,12 +233,14 @@ impl Haproxy {
         if !has_socket {
             return Err(failure);
         }
-        socket.await.map_err(|other| both(&failure, &other))
+        socket
+            .await
+            .map_err(|other| combined_failure(&failure, &other))
     }
 
     /// Interprets a refused connection to the page: HAProxy is down only if the client port refuses
     /// too. In that case, also records whether the VIP accepts clients.
-    async fn weighed(&self, failure: SourceFailure) -> SourceFailure {
+    async fn explain_refusal(&self, failure: SourceFailure) -> SourceFailure {
         let (Some(clients), Some(_)) = (&self.clients, &self.entry.stats_url) else {
             return failure;
         };
@@ -264,20 +274,20 @@ impl Haproxy {
         let mut servers = report.backends.iter().flat_map(|backend| &backend.servers);
         let has_sessions = servers.any(|server| server.sessions > Some(0));
         let is_in_doubt = {
-            let mut learnt = self.learnt();
-            let was_busy = std::mem::replace(&mut learnt.had_sessions, has_sessions);
-            !learnt.were_open
+            let mut cache = self.cache();
+            let was_busy = std::mem::replace(&mut cache.had_sessions, has_sessions);
+            !cache.were_open
                 || (was_busy && !has_sessions)
-                || learnt
+                || cache
                     .tried_at
                     .is_none_or(|at| at.elapsed() > SourceKind::Listeners.spec().interval)
         };
-        if self.reach.link.is_some() && !is_in_doubt {
+        if self.access.link.is_some() && !is_in_doubt {
             return None;
         }
         let are_open = self.knock_at_vips(clients).await;
-        self.learnt().tried_at = Some(Instant::now());
-        self.learnt().were_open = are_open == Some(true);
+        self.cache().tried_at = Some(Instant::now());
+        self.cache().were_open = are_open == Some(true);
         are_open
     }
 
@@ -307,8 +317,8 @@ impl Haproxy {
     }
 
     async fn over_socket(&self) -> Result<BalancerReport, SourceFailure> {
-        let link = self.reach.link()?;
-        let host = &self.reach.host;
+        let link = self.access.link()?;
+        let host = &self.access.host;
         let socket = self.entry.socket.clone().ok_or_else(|| {
             let text = format!("neither a statistics page nor a socket is configured for {host}");
             SourceFailure::new(FailureKind::NotConfigured, text)
@@ -330,53 +340,59 @@ impl Haproxy {
         mut report: BalancerReport,
         socket: impl Future<Output = Result<BalancerReport, SourceFailure>>,
     ) -> BalancerReport {
-        if self.entry.socket.is_none() || self.reach.link.is_none() {
+        if !self.has_socket() {
             return report;
         }
-        if !self.knows(&mut report) {
-            let mut given = socket.await.ok();
-            self.learn(&mut report, given.as_mut());
+        if !self.has_current_addresses(&mut report) {
+            let mut from_socket = socket.await.ok();
+            self.cache_addresses(&mut report, from_socket.as_mut());
         }
-        let learnt = self.learnt();
-        report.full_at = learnt.full_at;
+        let cache = self.cache();
+        report.full_at = cache.full_at;
         for (id, server) in servers(&mut report) {
             if server.address.is_none() {
-                server.address = learnt.addresses.get(&id).cloned().flatten();
+                server.address = cache.addresses.get(&id).cloned().flatten();
             }
         }
-        drop(learnt);
+        drop(cache);
         report
     }
 
     /// Whether the stored addresses belong to these servers and are recent enough.
-    fn knows(&self, report: &mut BalancerReport) -> bool {
-        let learnt = self.learnt();
-        learnt.ask_again.is_some_and(|then| Instant::now() < then)
-            && servers(report).all(|(id, _)| learnt.addresses.contains_key(&id))
+    fn has_current_addresses(&self, report: &mut BalancerReport) -> bool {
+        let cache = self.cache();
+        cache.ask_again.is_some_and(|then| Instant::now() < then)
+            && servers(report).all(|(id, _)| cache.addresses.contains_key(&id))
     }
 
-    fn learn(&self, report: &mut BalancerReport, given: Option<&mut BalancerReport>) {
-        let mut learnt = self.learnt();
-        learnt.full_at = given.as_ref().and_then(|given| given.full_at);
-        let pause = if given.is_some() && learnt.full_at.is_none() {
+    fn cache_addresses(
+        &self,
+        report: &mut BalancerReport,
+        from_socket: Option<&mut BalancerReport>,
+    ) {
+        let mut cache = self.cache();
+        cache.full_at = from_socket
+            .as_ref()
+            .and_then(|from_socket| from_socket.full_at);
+        let pause = if from_socket.is_some() && cache.full_at.is_none() {
             ADDRESS_AGE
         } else {
             ADDRESS_RETRY
         };
-        learnt.ask_again = Some(Instant::now() + pause);
-        if let Some(given) = given {
-            learnt.addresses = servers(given)
+        cache.ask_again = Some(Instant::now() + pause);
+        if let Some(from_socket) = from_socket {
+            cache.addresses = servers(from_socket)
                 .map(|(id, server)| (id, server.address.clone()))
                 .into_map();
         }
         // Also cache the servers for which the socket gave no address.
         for (id, _) in servers(report) {
-            learnt.addresses.entry(id).or_default();
+            cache.addresses.entry(id).or_default();
         }
     }
 
-    fn learnt(&self) -> MutexGuard<'_, Learnt> {
-        self.learnt.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cache(&self) -> MutexGuard<'_, Cache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -390,7 +406,7 @@ fn servers(report: &mut BalancerReport) -> impl Iterator<Item = (ServerId, &mut 
     })
 }
 
-fn both(page: &SourceFailure, socket: &SourceFailure) -> SourceFailure {
+fn combined_failure(page: &SourceFailure, socket: &SourceFailure) -> SourceFailure {
     // With `via_ssh`, one failed connection is the reason for both.
     if page.message.as_str().ends_with(socket.message.as_str()) {
         return page.clone();

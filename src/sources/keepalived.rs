@@ -1,5 +1,5 @@
-//! Owns the queries about keepalived on one host: whether it is running, which links are up, what
-//! it logged, and its configuration with all included files.
+//! Polls keepalived on one host: whether it is running, which links are up, what it logged, and its configuration with
+//! all included files.
 
 mod instances;
 #[cfg(test)]
@@ -31,15 +31,15 @@ const FILES: usize = 128;
 /// keepalived on one host.
 #[derive(Debug)]
 pub(crate) struct Keepalived {
-    reach: HostAccess,
+    access: HostAccess,
     service: ServiceName,
     /// The configuration, and when it was read.
-    known: Mutex<Option<(Instant, VrrpConfig)>>,
+    cached_config: Mutex<Option<(Instant, VrrpConfig)>>,
 }
 
 impl AskOne for Keepalived {
     fn source(&self) -> SourceId {
-        self.reach.source(SourceKind::Keepalived)
+        self.access.source(SourceKind::Keepalived)
     }
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
@@ -51,25 +51,28 @@ impl AskOne for Keepalived {
 
     /// Drops the cached configuration, so that the files are read again after a change.
     fn forgive(&self) {
-        *self.known.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self
+            .cached_config
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = None;
     }
 }
 
 impl Keepalived {
-    pub(crate) fn new(reach: HostAccess, service: ServiceName) -> Self {
+    pub(crate) fn new(access: HostAccess, service: ServiceName) -> Self {
         Self {
-            reach,
+            access,
             service,
-            known: Mutex::default(),
+            cached_config: Mutex::default(),
         }
     }
 
     async fn read(&self, read: &Read) -> Result<Output, SourceFailure> {
-        self.reach.read(SourceKind::Keepalived, read).await
+        self.access.read(SourceKind::Keepalived, read).await
     }
 
-    fn fault(&self, kind: FailureKind, words: &str) -> SourceFailure {
-        SourceFailure::new(kind, format!("keepalived of {}: {words}", self.reach.host))
+    fn failure(&self, kind: FailureKind, words: &str) -> SourceFailure {
+        SourceFailure::new(kind, format!("keepalived of {}: {words}", self.access.host))
     }
 
     async fn state(&self) -> Result<VrrpReport, SourceFailure> {
@@ -81,43 +84,55 @@ impl Keepalived {
                 .lines()
                 .next()
                 .unwrap_or("its output was incomplete");
-            self.fault(FailureKind::Server, words)
+            self.failure(FailureKind::Server, words)
         })
     }
 
     async fn config(&self) -> Result<VrrpConfig, SourceFailure> {
-        if let Some((at, config)) = &*self.known.lock().unwrap_or_else(PoisonError::into_inner)
-            && at.elapsed() < CONFIG_AGE * if poller::is_resting() { 5 } else { 1 }
+        let max_age = if poller::is_resting() {
+            CONFIG_AGE * 5
+        } else {
+            CONFIG_AGE
+        };
+        if let Some((read_at, config)) = &*self
+            .cached_config
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            && read_at.elapsed() < max_age
         {
             return Ok(config.clone());
         }
         let config = self.read_files().await?;
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        *known = Some((Instant::now(), config.clone()));
+        let mut cached_config = self
+            .cached_config
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        *cached_config = Some((Instant::now(), config.clone()));
         Ok(config)
     }
 
     pub(crate) async fn read_files(&self) -> Result<VrrpConfig, SourceFailure> {
         let mut files = Files::default();
-        let (mut gaps, mut refused) = (Vec::new(), BTreeSet::new());
+        let mut gaps = Vec::new();
+        let mut refused = BTreeSet::new();
         self.fetch(Vec::new(), &mut files, &mut gaps).await?;
         if !files.texts.contains_key(&files.main) {
             let words = format!("{} does not exist, or cannot be read", files.main);
-            return Err(self.fault(FailureKind::Absent, &words));
+            return Err(self.failure(FailureKind::Absent, &words));
         }
         for _ in 0..LEVELS {
             let config = read(&files);
-            let asked = config.wanted.iter().filter_map(|include| {
-                let pattern = FilePattern::parse(&include.pattern);
-                if pattern.is_none() && refused.insert(include.pattern.clone()) {
+            let mut patterns = Vec::new();
+            for include in &config.wanted {
+                if let Some(pattern) = FilePattern::parse(&include.pattern) {
+                    patterns.push(pattern);
+                } else if refused.insert(include.pattern.clone()) {
                     gaps.push(format!(
                         "{} is included but could not be read",
                         include.pattern
                     ));
                 }
-                pattern
-            });
-            let patterns: Vec<FilePattern> = asked.collect();
+            }
             if patterns.is_empty() {
                 break;
             }
@@ -128,7 +143,7 @@ impl Keepalived {
             self.fetch(patterns.clone(), &mut files, &mut gaps).await?;
             // A probe takes no patterns, and answers with the includes that it finds itself.
             let mut asked = patterns.iter().map(FilePattern::as_str);
-            if let Some(pattern) = asked.find(|it| !files.matches.contains_key(*it)) {
+            if let Some(pattern) = asked.find(|pattern| !files.matches.contains_key(*pattern)) {
                 gaps.push(format!("{pattern} is included but could not be read"));
                 break;
             }
@@ -147,13 +162,31 @@ impl Keepalived {
         gaps: &mut Vec<String>,
     ) -> Result<(), SourceFailure> {
         let output = self.read(&Read::KeepalivedFiles { of }).await?;
-        take(&output, files, gaps).map_err(|words| self.fault(FailureKind::Server, &words))
+        store_files(&output, files, gaps)
+            .map_err(|error| self.failure(FailureKind::Server, &error.to_string()))
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum FilesError {
+    #[error("its files could not be parsed")]
+    Malformed,
+    #[error("its files arrived incomplete")]
+    Incomplete,
+    /// With the script's own error.
+    #[error("{0}")]
+    Failed(String),
+}
+
 /// Stores the output of `Read::KeepalivedFiles`.
-fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<(), String> {
-    let (mut pattern, mut file, mut is_whole) = (None, None, false);
+fn store_files(
+    output: &Output,
+    files: &mut Files,
+    gaps: &mut Vec<String>,
+) -> Result<(), FilesError> {
+    let mut pattern = None;
+    let mut file = None;
+    let mut is_whole = false;
     for line in output.stdout.lines() {
         if let Some(line) = line.strip_prefix('|') {
             let text = file.as_ref().and_then(|file| files.texts.get_mut(file));
@@ -171,7 +204,10 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
                 pattern = Some(text.to_owned());
             }
             ("file", path) => {
-                if let Some(paths) = pattern.as_ref().and_then(|p| files.matches.get_mut(p)) {
+                if let Some(paths) = pattern
+                    .as_ref()
+                    .and_then(|pattern| files.matches.get_mut(pattern))
+                {
                     paths.push(path.to_owned());
                 }
                 files.texts.insert(path.to_owned(), String::new());
@@ -182,14 +218,16 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
             ("cut", path) => gaps.push(format!("{path} is too long to be read")),
             ("closed", path) => gaps.push(format!("a user who cannot read {path} chose it")),
             ("end", _) => is_whole = true,
-            _ => return Err("its files could not be parsed".to_owned()),
+            _ => return Err(FilesError::Malformed),
         }
     }
     if is_whole {
         return Ok(());
     }
-    let words = output.stderr.lines().next();
-    Err(words.unwrap_or("its files arrived incomplete").to_owned())
+    match output.stderr.lines().next() {
+        Some(line) => Err(FilesError::Failed(line.to_owned())),
+        None => Err(FilesError::Incomplete),
+    }
 }
 
 /// Parses keepalived's state; `None` if the output is incomplete.
@@ -201,7 +239,10 @@ fn parse_state(text: &str) -> Option<VrrpReport> {
         config: Ok(VrrpConfig::default()),
         log: Vec::new(),
     };
-    let (mut load, mut active, mut processes, mut is_whole) = (None, None, None, false);
+    let mut load = None;
+    let mut active = None;
+    let mut processes = None;
+    let mut is_whole = false;
     let mut is_frozen = false;
     for line in text.lines() {
         match line.split_once('=').unwrap_or((line, "")) {

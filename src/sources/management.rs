@@ -1,5 +1,5 @@
-//! Owns the queries to the management API: each node's own view, and cluster-wide queries that any
-//! node can answer. `wire` and `rows` parse the responses; nothing here evaluates them.
+//! The queries to the management API. `node_view` asks each node for its own view, and `cluster` asks any node about
+//! the whole cluster. `wire` and `rows` parse the responses; nothing here evaluates them.
 
 mod absence;
 mod activity;
@@ -23,6 +23,7 @@ mod limits;
 mod links;
 mod lists;
 mod logins;
+mod node_view;
 mod object;
 mod policies;
 mod prometheus;
@@ -53,6 +54,7 @@ pub use exposure::ExposureReader;
 pub(crate) use flow::Flow;
 pub(crate) use inside::InsideNode;
 pub(crate) use logins::Logins;
+pub(crate) use node_view::NodeView;
 pub(crate) use policies::PolicyCheck;
 pub(crate) use queue::{OneQueue, SomeQueues};
 pub(crate) use resource::AllOf;
@@ -60,23 +62,15 @@ pub(crate) use usage::Usage;
 pub(crate) use vhost::WholeVhost;
 
 use crate::http::Answer;
-use crate::source::{AskOne, Source};
-use rmqtop_connections::link::SLOW_HOST;
 use rmqtop_model::{
-    BrokerReport, FailureKind, HostName, Listener, NodeName, Payload, SourceFailure, SourceId,
-    SourceKind, ViewScope,
+    FailureKind, HostName, Listener, NodeName, SourceFailure, SourceId, SourceKind,
 };
 use std::sync::Arc;
 use std::time::Duration;
-use versions::Versions;
 
 /// A node that has not responded within this time gets a cheaper query. The scheduler stretches it
 /// for a slow cluster.
 const PATIENCE: Duration = Duration::from_millis(1500);
-/// Only the columns that are used: the complete row of a node is ten times as long.
-const NODES: &str = "nodes?columns=name,type,running,being_drained,partitions,mem_used,mem_limit,\
-    mem_alarm,disk_free,disk_free_limit,disk_free_alarm,fd_used,fd_total,proc_used,proc_total,\
-    uptime,run_queue,rabbitmq_version";
 const OVERVIEW: &str = "overview?disable_stats=true";
 const LISTENERS: &str = "overview?columns=listeners";
 const CLUSTER_NAME: &str = "cluster-name";
@@ -103,157 +97,6 @@ impl OneNode {
     /// Fails if the last response that named a node came from a different one.
     fn check(&self) -> Result<(), SourceFailure> {
         self.api.check(&self.host, &self.node)
-    }
-}
-
-/// A node's own view of the cluster.
-#[derive(Debug)]
-pub(crate) struct NodeView(
-    OneNode,
-    Versions,
-    /// The source of its load, which its host answers.
-    Option<Arc<dyn Source>>,
-);
-
-impl AskOne for NodeView {
-    fn source(&self) -> SourceId {
-        self.0.source(SourceKind::Management)
-    }
-
-    async fn ask(&self) -> Result<Payload, SourceFailure> {
-        let outcome = self.ask_patiently().await;
-        let OneNode { api, host, node } = &self.0;
-        let own = outcome
-            .iter()
-            .flat_map(|report| &report.nodes)
-            .find(|row| row.name == *node);
-        // Behind one address, each answer may be another member's.
-        let descriptors = own
-            .filter(|_| api.nodes.len() > 1)
-            .and_then(|row| row.stats.as_ref()?.fd_used);
-        api.recent.note_descriptors(host, descriptors);
-        match outcome {
-            Err(failure) if failure.kind == FailureKind::Mute => Err(self.examine(failure).await),
-            outcome => outcome.map(Payload::Management),
-        }
-    }
-
-    async fn is_open(&self) -> bool {
-        self.0.api.is_open(&self.0.host).await
-    }
-}
-
-impl NodeView {
-    pub(crate) fn of(node: OneNode) -> Self {
-        Self(node, Versions::default(), None)
-    }
-
-    pub(crate) fn with_load(self, load: Option<Arc<dyn Source>>) -> Self {
-        Self(self.0, self.1, load)
-    }
-
-    /// What its host says about a mute node. That would count as hung, so it is asked before the failure
-    /// is reported.
-    async fn examine(&self, failure: SourceFailure) -> SourceFailure {
-        let Some(load) = &self.2 else {
-            return failure;
-        };
-        let seen = load.observe().await;
-        match seen.outcome {
-            Ok(Payload::Load(report)) if report.is_working() => SourceFailure {
-                kind: FailureKind::Slow,
-                ..failure
-            },
-            // The SSH connection to a frozen host would have failed sooner.
-            Err(fault)
-                if seen.took >= SLOW_HOST
-                    || (fault.kind == FailureKind::Server && seen.took >= SLOW_HOST / 2) =>
-            {
-                let words = format!("{failure}; its host is too slow to tell whether it works");
-                SourceFailure::new(FailureKind::HeldUp, words)
-            }
-            Ok(_) | Err(_) => failure,
-        }
-    }
-
-    /// The full view, or as much as the node can report while a peer is unresponsive: every
-    /// cluster-wide query hangs until the Erlang VM gives up on that peer (`net_ticktime`, a
-    /// minute).
-    async fn ask_patiently(&self) -> Result<BrokerReport, SourceFailure> {
-        let scheduler = &self.0.api.scheduler;
-        let mut own = None;
-        let fall_back = async {
-            scheduler.be_patient().await;
-            own = Box::pin(self.ask_own()).await.ok();
-            let report = own.clone()?;
-            scheduler.await_members().await;
-            Some(report)
-        };
-        let whole = tokio::select! {
-            whole = Box::pin(self.ask_whole()) => whole,
-            Some(report) = fall_back => return Ok(report),
-        };
-        whole.or_else(|failure| own.filter(|_| failure.kind.is_silence()).ok_or(failure))
-    }
-
-    async fn ask_whole(&self) -> Result<BrokerReport, SourceFailure> {
-        let report = self.ask_as_permitted().await?;
-        let OneNode { api, host, node } = &self.0;
-        api.learn(host, report.answered_by.as_ref());
-        if report.scope == ViewScope::Cluster {
-            api.learn_members(host, report.nodes.iter().map(|row| &row.name));
-        }
-        api.accept(&report, host, node)?;
-        Ok(report)
-    }
-
-    /// The view with all members, or only with the node that answers if the user may see no more.
-    async fn ask_as_permitted(&self) -> Result<BrokerReport, SourceFailure> {
-        let OneNode { api, host, node } = &self.0;
-        if !tags::is_tenant(api, host).await? {
-            match self.ask_with_versions().await {
-                Err(denial) if denial.kind == FailureKind::Forbidden => {
-                    // The tag may just have been taken away.
-                    api.ask_for_user(host).await;
-                    if !tags::is_tenant(api, host).await? {
-                        return Err(denial);
-                    }
-                }
-                outcome => return outcome,
-            }
-        }
-        rows::tenant_view(node, &expect_ok(self.0.get(OVERVIEW).await?)?)
-    }
-
-    async fn ask_with_versions(&self) -> Result<BrokerReport, SourceFailure> {
-        let ask = async |path: &str| {
-            let (overview, nodes) = tokio::join!(self.0.get(OVERVIEW), self.0.get(path));
-            rows::broker(&expect_ok(overview?)?, &expect_ok(nodes?)?)
-        };
-        if !self.1.is_new() {
-            let mut report = ask(NODES).await?;
-            if self.1.fill_in(&mut report.nodes) {
-                return Ok(report);
-            }
-        }
-        let report = ask(&format!("{NODES},applications")).await?;
-        self.1.learn(&report.nodes);
-        Ok(report)
-    }
-
-    /// What a node can report without contacting its peers. A response proves that its app is
-    /// running, because the listener belongs to the app.
-    async fn ask_own(&self) -> Result<BrokerReport, SourceFailure> {
-        // The answer does not name the node.
-        self.0.check()?;
-        let (name, version) = tokio::join!(self.0.get(CLUSTER_NAME), self.0.get(VERSION));
-        // Releases before 4.0.5 have no dedicated version endpoint.
-        let version = version.and_then(expect_ok).ok();
-        let mut report = rows::own_view(&self.0.node, &expect_ok(name?)?, version.as_ref())?;
-        if tags::is_tenant(&self.0.api, &self.0.host).await? {
-            report.scope = ViewScope::Hidden;
-        }
-        Ok(report)
     }
 }
 
@@ -295,7 +138,7 @@ fn failure_of(answer: &Answer) -> SourceFailure {
         // Every release has these pages.
         404 if ["/api/overview", "/api/whoami"]
             .iter()
-            .any(|it| answer.subject.contains(it)) =>
+            .any(|page| answer.subject.contains(page)) =>
         {
             (
                 FailureKind::Absent,

@@ -1,7 +1,6 @@
-//! Owns all queries to the cluster: one small source per kind of query, the actor that polls them,
-//! and the fleet of all sources of a cluster. Read-only: it holds `Observe` and an HTTP client that
-//! can only GET, and knows nothing of actions, permits or the UI. The one exception is the canary's
-//! round trip through a queue of its own, which takes the right to probe.
+//! What a source is: one kind of query, put to a host or to the cluster. Sources only read, through `Observe` and an
+//! HTTP client that can only GET. The one exception is the canary's round trip through a queue of its own, which takes
+//! the right to probe.
 
 use crate::polling::poller::{self, Cadence, PollControl};
 use futures_util::FutureExt;

@@ -1,5 +1,5 @@
 //! Records what the sources see of the embedded cluster under client load: 15 minutes of totals,
-//! then every source, then every source again after one app has stopped. `tests/screenshots.rs`
+//! then every source, then every source again after one app has stopped. `tests/screenshots`
 //! draws the recording. Set `RMQTOP_RECORD=1` to regenerate it.
 
 use crate::begin;

@@ -1,4 +1,4 @@
-//! Starts the diagnostic log, as `--log-file` and `RMQTOP_LOG` ask. Its lines come from `remote::trace`.
+//! Starts the diagnostic log, as `--log-file` and `RMQTOP_LOG` ask. Its lines come from `connections::trace`.
 
 use crate::args::{Command, Common};
 use anyhow::{Context, bail};

@@ -1,4 +1,4 @@
-//! Owns the invocation of a source's script, with the arguments that `model::source::Script` lists.
+//! Owns the invocation of a source's script, with the arguments that `Script` lists.
 
 use super::argv::{Argv, script};
 use crate::broker::cookie::Salt;

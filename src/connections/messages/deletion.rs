@@ -8,7 +8,7 @@ use lapin::{Channel, Connection};
 use rmqtop_commands::CheckedDelete;
 
 /// Deletes a queue right after it has counted its ready messages and its consumers. The caller has read its
-/// total, which takes longer; see `remote::totals`.
+/// total, which takes longer; see `http::totals`.
 pub(super) async fn delete(
     connection: &Connection,
     channel: &mut Channel,

@@ -1,5 +1,5 @@
 //! Owns the receiving side of a move: the address of each message, and the watch on the queues that
-//! get it. `model::fate` decides; this file asks the queues themselves how much they hold.
+//! get it. `forecast::loss` decides; this file asks the queues themselves how much they hold.
 
 mod address;
 

@@ -1,4 +1,4 @@
-//! Declares and deletes the exchanges of `model::message_loss::detour`.
+//! Declares and deletes the exchanges of `routing::detour`.
 
 use super::publisher::try_publish;
 use lapin::options::{ExchangeDeclareOptions, ExchangeDeleteOptions, QueueBindOptions};

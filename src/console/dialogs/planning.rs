@@ -1,4 +1,4 @@
-//! Owns the request for a plan: from a submitted form to the effect that surveys the cluster.
+//! Leads from a submitted form to the request for its plan, and shows the plan or the refusal that answers it.
 
 use super::confirm::Confirm;
 use super::form::Form;
@@ -19,7 +19,8 @@ impl App {
             return self.publish_along(&form, now);
         }
         let asked = self.form_action(&form, now);
-        let (is_asking, attested) = (form.has_choice(), form.attestation());
+        let is_asking = form.has_choice();
+        let attested = form.attestation();
         match asked {
             Ok(action) => {
                 if is_asking {
@@ -40,7 +41,8 @@ impl App {
 
     /// Plans a look with the form's first answers. The key that asked for it confirms a harmless one.
     pub(crate) fn look_at_once(&mut self, now: Moment) -> Vec<Effect> {
-        let (spec, under) = (Runbook::QueueLook.spec(), self.modals.len());
+        let spec = Runbook::QueueLook.spec();
+        let under = self.modals.len();
         // It applies to the selected queue, not to the marked ones.
         let marked = std::mem::take(&mut self.list_state_mut().marked);
         self.drafts.remove(spec.name);
@@ -51,9 +53,13 @@ impl App {
             _ => None,
         };
         self.list_state_mut().marked = marked;
-        let effects = action.map(|it| self.ask_for_plan(it, Consent::Withheld, now));
-        self.quick_look = effects.is_some().then_some(Ticket(self.tickets));
-        effects.unwrap_or_default()
+        self.quick_look = None;
+        let Some(action) = action else {
+            return Vec::new();
+        };
+        let effects = self.ask_for_plan(action, Consent::Withheld, now);
+        self.quick_look = Some(Ticket(self.tickets));
+        effects
     }
 
     /// Shows the plan or refusal that arrived, if the console is still waiting for it.
@@ -127,8 +133,10 @@ impl App {
         // The new plan replaces one that was refused after its confirmation.
         self.modals
             .pop_if(|modal| matches!(modal, Modal::Confirm(_)));
-        let action = self.last_planned.take();
-        action.map_or_else(Vec::new, |it| self.ask_for_plan(it, Consent::Given, now))
+        match self.last_planned.take() {
+            Some(action) => self.ask_for_plan(action, Consent::Given, now),
+            None => Vec::new(),
+        }
     }
 
     /// Shows that the cluster is surveyed, and asks for the plan of `action`.

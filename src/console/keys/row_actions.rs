@@ -40,20 +40,22 @@ struct SelectedRow<'a> {
 impl App {
     /// The rows of the VIP's pane are hosts, but stand for the VIP.
     pub(crate) fn acted_on(&self, subject: Subject) -> Subject {
-        let is_for_vip = matches!(subject, Subject::Host(_))
+        if matches!(subject, Subject::Host(_))
             && self.followed().is_none()
-            && self.pane().runbook == Some(Runbook::VipMove.spec().name);
-        let vip = self.model.inventory.vips.first().filter(|_| is_for_vip);
-        vip.map_or(subject, |address| Subject::Vip(*address))
+            && self.pane().runbook == Some(Runbook::VipMove.spec().name)
+            && let Some(address) = self.model.inventory.vips.first()
+        {
+            return Subject::Vip(*address);
+        }
+        subject
     }
 
-    fn row(&self, now: Moment) -> Option<SelectedRow<'_>> {
-        let marked = self
-            .list_state()
-            .marked
-            .first()
-            .filter(|_| self.filter_of_details().is_none());
-        let subject = match marked.cloned().or_else(|| self.selected(now)) {
+    fn selected_row(&self, now: Moment) -> Option<SelectedRow<'_>> {
+        let chosen = match self.list_state().marked.first() {
+            Some(marked) if self.filter_of_details().is_none() => Some(marked.clone()),
+            _ => self.selected(now),
+        };
+        let subject = match chosen {
             Some(Subject::Finding { about, .. })
                 if !matches!(
                     *about,
@@ -110,45 +112,46 @@ impl App {
     }
 
     pub(crate) fn row_action(&self, command: Command, now: Moment) -> Option<RowAction> {
-        RowAction::of(command, self.row(now)?.kind)
+        RowAction::of(command, self.selected_row(now)?.kind)
     }
 
     /// Why an action key does nothing here: the rows that its key is for.
     pub(crate) fn lacks_row(&self, command: Command) -> String {
-        let own = self.commands.iter().find(|spec| spec.command == command);
-        let alike = self
-            .commands
-            .iter()
-            .filter(|spec| own.is_some_and(|own| own.chords == spec.chords));
-        let places: Vec<&str> = alike
-            .filter_map(|spec| {
-                let Command::Act(key) = spec.command else {
-                    return None;
-                };
-                Some(key.0.row().place())
-            })
-            .collect();
+        let mut places = Vec::new();
+        if let Some(own) = self.commands.iter().find(|spec| spec.command == command) {
+            for spec in &self.commands {
+                if spec.chords == own.chords
+                    && let Command::Act(key) = spec.command
+                {
+                    places.push(key.0.row().place());
+                }
+            }
+        }
         self.with_keys(&format!("select {}", places.join(", ")))
     }
 
     /// The action keys that work on the selected row now. Cheap enough for each frame; a key checks more.
     pub(crate) fn row_keys(&self, now: Moment) -> Vec<(&'static CommandSpec, Shortcut)> {
-        let Some(row) = self.row(now).filter(|_| self.forbids_any().is_none()) else {
+        let (Some(row), None) = (self.selected_row(now), self.forbids_any()) else {
             return Vec::new();
         };
-        let mut keys: Vec<(RowAction, &'static CommandSpec)> = self
-            .commands
-            .iter()
-            .filter(|spec| !spec.chords.is_empty())
-            .filter_map(|spec| Some((RowAction::of(spec.command, row.kind)?, *spec)))
-            .collect();
-        keys.order_by_key(|(action, _)| *action);
-        let usable = keys.into_iter().filter_map(|(action, spec)| {
+        let mut bound = Vec::new();
+        for spec in &self.commands {
+            if !spec.chords.is_empty()
+                && let Some(action) = RowAction::of(spec.command, row.kind)
+            {
+                bound.push((action, *spec));
+            }
+        }
+        bound.order_by_key(|(action, _)| *action);
+        let mut usable = Vec::new();
+        for (action, spec) in bound {
             let shortcut = self.shortcut(action, &row, now);
-            self.applies(action, shortcut.runbook, &row, now)
-                .then_some((spec, shortcut))
-        });
-        usable.collect()
+            if self.applies(action, shortcut.runbook, &row, now) {
+                usable.push((spec, shortcut));
+            }
+        }
+        usable
     }
 
     fn applies(
@@ -185,9 +188,11 @@ impl App {
         };
         // Finding a row among very many would slow every frame.
         let is_long = model.queues.last().is_some_and(Page::is_long);
-        let queue = (!is_long)
-            .then_some(subject)
-            .and_then(|subject| model.queue_row(subject));
+        let queue = if is_long {
+            None
+        } else {
+            model.queue_row(subject)
+        };
         if action == RowAction::QueueSync {
             return model.capability(now).has_mirroring() != Some(false)
                 && queue.is_none_or(|queue| {
@@ -311,7 +316,7 @@ impl App {
     /// Opens the plan for an action key, or a form if something must be chosen.
     pub(crate) fn act(&mut self, action: RowAction, now: Moment) -> Vec<Effect> {
         let Some((shortcut, subject)) = self
-            .row(now)
+            .selected_row(now)
             .map(|row| (self.shortcut(action, &row, now), row.subject))
         else {
             return Vec::new();
@@ -384,17 +389,21 @@ impl App {
         let is_gone = (matches!(subject, Subject::Queue { .. })
             && model.queue_row(subject).is_none())
             || (matches!(subject, Subject::Policy { .. }) && self.policy_use(subject).is_none());
-        rights::unavailable(form.spec, model)
-            .or_else(|| is_gone.then(|| format!("{subject} is not listed now")))
-            .or_else(|| {
-                let is_application = matches!(subject, Subject::Application(_));
-                (is_application && self.asking(None, now).connections.is_empty())
-                    .then(|| format!("no connection of {} is listed now", subject.name()))
-            })
-            .or_else(|| form.unanswerable.clone())
-            .or_else(|| {
-                let planned = form.action().ok()?;
-                rights::denied(&planned, model).or_else(|| planner::forbids(&planned, model, now))
-            })
+        if let Some(reason) = rights::unavailable(form.spec, model) {
+            return Some(reason);
+        }
+        if is_gone {
+            return Some(format!("{subject} is not listed now"));
+        }
+        if matches!(subject, Subject::Application(_))
+            && self.asking(None, now).connections.is_empty()
+        {
+            return Some(format!("no connection of {} is listed now", subject.name()));
+        }
+        if form.unanswerable.is_some() {
+            return form.unanswerable.clone();
+        }
+        let action = form.action().ok()?;
+        rights::denied(&action, model).or_else(|| planner::forbids(&action, model, now))
     }
 }

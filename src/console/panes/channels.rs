@@ -1,5 +1,5 @@
-//! Owns the table of channels: how many messages each may hold, holds and moves. Channels are polled
-//! only while they are on screen.
+//! The table of channels: how many messages each may hold, holds and moves. Channels are polled only while they are on
+//! screen.
 
 use super::{Listed, PaneSpec, draw_listed};
 use crate::details::Page;
@@ -23,7 +23,6 @@ use std::borrow::Cow;
 /// The pane's name, which the connections pane links to.
 pub(crate) const NAME: &str = "channels";
 
-/// The pane. It has no key of its own.
 pub(crate) static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Channels",
@@ -52,18 +51,18 @@ impl Listing for Channels {
     const ID: &'static str = NAME;
     const ASKS: &'static [SourceKind] = &[SourceKind::Channels, SourceKind::Subscriptions];
     const COLUMNS: &'static [Column<Self>] = &[
-        Column::<Self>::new("channel", "CHANNEL", 'C', |it| Value::text(it.name.as_str()), name).names(16, 64),
-        Column::<Self>::new("user", "USER", 'U', |it| it.user.as_ref().map(Shown::as_str).into(), |it, scene| scene.word(Role::Dim, it.user.as_ref().map(Shown::as_str))).names(4, 20).drops(3),
-        Column::<Self>::new("through", "THROUGH", 'T', |it| through(it.route.as_ref()).into(), |it, scene| route(it.route.as_ref(), scene)).names(7, 24).drops(6),
-        Column::<Self>::new("node", "NODE", 'N', |it| it.node.as_ref().map(NodeName::as_str).into(), node).names(4, 30).drops(4),
-        Column::<Self>::new("vhost", "VHOST", 'V', |it| it.vhost.as_ref().map(|vhost| vhost.0.as_str()).into(), vhost).names(5, 20).drops(6),
-        Column::<Self>::new("state", "STATE", 'S', |it| state(it).into(), state_cell).words(8).drops(5),
-        Column::<Self>::new("consumers", "CONSUMERS", 'O', |it| it.consumers.into(), |it, scene| scene.count(it.consumers)).figures(9).drops(2),
-        Column::<Self>::new("prefetch", "PREFETCH", 'P', |it| it.limit().into(), prefetch).figures(8),
-        Column::<Self>::new("unacked", "UNACKED", 'K', |it| it.unacknowledged.into(), unacknowledged).figures(7),
-        Column::<Self>::new("publish", "PUBLISH", 'B', |it| it.published.into(), |it, scene| scene.rate(it.published)).figures(format::RATE_WIDTH).drops(1),
-        Column::<Self>::new("deliver", "DELIVER", 'D', |it| it.delivered.into(), |it, scene| scene.rate(it.delivered)).figures(format::RATE_WIDTH).drops(1),
-        Column::<Self>::new("ack", "ACK", 'A', |it| it.acknowledged.into(), |it, scene| scene.rate(it.acknowledged)).figures(format::RATE_WIDTH).drops(1),
+        Column::<Self>::new("channel", "CHANNEL", 'C', |row| Value::text(row.name.as_str()), name).names(16, 64),
+        Column::<Self>::new("user", "USER", 'U', |row| row.user.as_ref().map(Shown::as_str).into(), |row, scene| scene.word(Role::Dim, row.user.as_ref().map(Shown::as_str))).names(4, 20).drops(3),
+        Column::<Self>::new("through", "THROUGH", 'T', |row| through(row.route.as_ref()).into(), |row, scene| route(row.route.as_ref(), scene)).names(7, 24).drops(6),
+        Column::<Self>::new("node", "NODE", 'N', |row| row.node.as_ref().map(NodeName::as_str).into(), node).names(4, 30).drops(4),
+        Column::<Self>::new("vhost", "VHOST", 'V', |row| row.vhost.as_ref().map(|vhost| vhost.0.as_str()).into(), vhost).names(5, 20).drops(6),
+        Column::<Self>::new("state", "STATE", 'S', |row| state(row).into(), state_cell).words(8).drops(5),
+        Column::<Self>::new("consumers", "CONSUMERS", 'O', |row| row.consumers.into(), |row, scene| scene.count(row.consumers)).figures(9).drops(2),
+        Column::<Self>::new("prefetch", "PREFETCH", 'P', |row| row.limit().into(), prefetch).figures(8),
+        Column::<Self>::new("unacked", "UNACKED", 'K', |row| row.unacknowledged.into(), unacknowledged).figures(7),
+        Column::<Self>::new("publish", "PUBLISH", 'B', |row| row.published.into(), |row, scene| scene.rate(row.published)).figures(format::RATE_WIDTH).drops(1),
+        Column::<Self>::new("deliver", "DELIVER", 'D', |row| row.delivered.into(), |row, scene| scene.rate(row.delivered)).figures(format::RATE_WIDTH).drops(1),
+        Column::<Self>::new("ack", "ACK", 'A', |row| row.acknowledged.into(), |row, scene| scene.rate(row.acknowledged)).figures(format::RATE_WIDTH).drops(1),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [ChannelRow]> {

@@ -1,5 +1,5 @@
-//! Owns the layout of the Overview: the path, the findings, the traffic, the queues that matter most, and the
-//! load of the members. Trouble takes the rows that it needs, and the traffic gets the rest.
+//! Lays out the Overview: the path, the findings, the traffic, the queues that matter most, and the load of the
+//! members. Trouble takes the rows that it needs, and the traffic gets the rest.
 
 mod applications;
 mod load;
@@ -26,7 +26,6 @@ const KEPT: u16 = 7;
 /// The smallest chart with a plot.
 const CHART: u16 = 4;
 
-/// The pane.
 pub(crate) static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Overview",
@@ -46,7 +45,7 @@ pub(crate) static PANE: PaneSpec = PaneSpec {
 };
 
 /// Takes the first `height` rows from `area`.
-fn take(area: &mut Rect, height: u16) -> Rect {
+fn take_rows(area: &mut Rect, height: u16) -> Rect {
     let taken = Rect {
         height: height.min(area.height),
         ..*area
@@ -56,81 +55,78 @@ fn take(area: &mut Rect, height: u16) -> Rect {
 }
 
 fn draw(buf: &mut Buffer, mut area: Rect, scene: &Scene<'_>) {
-    let (path, found) = (PathSheet::of(scene, area), FindingsSheet::of(scene));
-    let kept = if path.is_unfolded() || found.has_keys() {
+    let path = PathSheet::of(scene, area);
+    let findings = FindingsSheet::of(scene);
+    let rows_for_figures = if path.is_unfolded() || findings.has_keys() {
         1
     } else {
         KEPT.max(area.height * 2 / 5)
     };
-    let room = area.height.saturating_sub(kept);
-    if area.width >= SIDE_BY_SIDE && path.is_tree() && !found.is_calm() {
-        let left = (area.width / 2).min(96);
-        let right = area.width - left - 2;
-        let band = take(
-            &mut area,
-            path.height().max(found.height(scene, right)).min(room),
-        );
-        path.draw(
-            buf,
-            Rect {
-                width: left,
-                ..band
-            },
-            scene,
-        );
-        found.draw(
-            buf,
-            Rect {
-                x: band.x + left + 2,
-                width: right,
-                ..band
-            },
-            scene,
-        );
+    let room = area.height.saturating_sub(rows_for_figures);
+    if area.width >= SIDE_BY_SIDE && path.is_tree() && !findings.is_calm() {
+        let path_width = (area.width / 2).min(96);
+        let findings_width = area.width - path_width - 2;
+        let height = path.height().max(findings.height(scene, findings_width));
+        let band = take_rows(&mut area, height.min(room));
+        let left = Rect {
+            width: path_width,
+            ..band
+        };
+        let right = Rect {
+            x: left.right() + 2,
+            width: findings_width,
+            ..band
+        };
+        path.draw(buf, left, scene);
+        findings.draw(buf, right, scene);
     } else {
         // The findings say what the broken path shows, so it gives way to them.
-        let wanted = found.height(scene, area.width);
-        let least = if path.is_unfolded() {
+        let wanted = findings.height(scene, area.width);
+        let reserved = if path.is_unfolded() {
             wanted.min(4)
-        } else {
+        } else if findings.has_keys() {
             wanted
-                .min(room * 2 / 3)
-                .max(if found.has_keys() { wanted } else { 0 })
+        } else {
+            wanted.min(room * 2 / 3)
         };
-        let rows = path.height().min(room.saturating_sub(least)).max(1);
-        path.draw(buf, take(&mut area, rows), scene);
-        found.draw(
-            buf,
-            take(&mut area, wanted.min(room.saturating_sub(rows))),
-            scene,
-        );
+        let path_rows = path.height().min(room.saturating_sub(reserved)).max(1);
+        let findings_rows = wanted.min(room.saturating_sub(path_rows));
+        path.draw(buf, take_rows(&mut area, path_rows), scene);
+        findings.draw(buf, take_rows(&mut area, findings_rows), scene);
     }
-    figures(buf, area, scene);
+    draw_figures(buf, area, scene);
 }
 
 /// The charts take a third of the rows, and whatever the queues and the members leave.
-fn figures(buf: &mut Buffer, mut area: Rect, scene: &Scene<'_>) {
-    let (gap, queues) = (u16::from(area.height >= 16), QueuesSheet::of(scene));
-    let members = match area.height {
+fn draw_figures(buf: &mut Buffer, mut area: Rect, scene: &Scene<'_>) {
+    let queues = QueuesSheet::of(scene);
+    let load_rows = match area.height {
         26.. => load::height(scene).min(area.height / 4),
         14.. => 1,
         _ => 0,
     };
-    let spaces = gap * if members > 1 { 3 } else { 1 };
-    let room = area.height.saturating_sub(members + spaces);
-    let least = if room >= CHART + 2 {
+    let top_gap = u16::from(area.height >= 16);
+    let inner_gap = if load_rows > 1 { top_gap } else { 0 };
+    let room = area
+        .height
+        .saturating_sub(load_rows + top_gap + 2 * inner_gap);
+    let least_chart_rows = if room >= CHART + 2 {
         CHART.max(room * 2 / 5)
     } else {
         1
     };
-    let rows = queues.height().min(room.saturating_sub(least));
-    let rows = if rows < 2 { 0 } else { rows };
-    scene.lacks_rankings.set(rows == 0);
-    take(&mut area, gap);
-    traffic::draw(buf, take(&mut area, room - rows), scene);
-    take(&mut area, if members > 1 { gap } else { 0 });
-    let rest = applications::draw(buf, take(&mut area, rows), scene);
-    queues.draw(buf, rest, scene);
-    take(&mut area, if members > 1 { gap } else { 0 });
+    let mut queue_rows = queues.height().min(room.saturating_sub(least_chart_rows));
+    if queue_rows < 2 {
+        // A heading alone says nothing.
+        queue_rows = 0;
+    }
+    scene.lacks_rankings.set(queue_rows == 0);
+
+    take_rows(&mut area, top_gap);
+    traffic::draw(buf, take_rows(&mut area, room - queue_rows), scene);
+    take_rows(&mut area, inner_gap);
+    let beside_applications = applications::draw(buf, take_rows(&mut area, queue_rows), scene);
+    queues.draw(buf, beside_applications, scene);
+    take_rows(&mut area, inner_gap);
     load::draw(buf, area, scene);
 }

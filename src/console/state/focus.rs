@@ -7,7 +7,7 @@ use crate::keys::command::{COMMANDS, CommandSpec};
 use rmqtop_diagnosis::Finding;
 use rmqtop_model::{Moment, NodeName, Shown, Subject};
 
-/// A pane as the screen state sees it. `view` describes and draws it.
+/// A pane as the screen state sees it. `panes` describes and draws it.
 #[derive(Debug)]
 pub struct Pane {
     /// Its title.

@@ -1,6 +1,6 @@
 //! Owns which rows of a list are shown, in which order, and where the cursor is. All of this is an
 //! index over the rows, rebuilt only if data, filter or sorting changed; keys and frames just read
-//! it. Only `view` knows what a row looks like.
+//! it. Only its pane knows what a row looks like.
 
 mod column_choice;
 mod filter;

@@ -1,4 +1,4 @@
-//! Owns the description of a list: its rows, its columns, and the subject of each row. `app`
+//! Owns the description of a list: its rows, its columns, and the subject of each row. `state`
 //! filters, sorts and selects by this description; `table` and the panes draw by it.
 
 use super::table::Column;

@@ -1,4 +1,4 @@
-//! When each finding began and what it touches, in the terms of `model::causality`. Used to link findings, and to choose
+//! When each finding began and what it touches, in the terms of `changes::causality`. Used to link findings, and to choose
 //! the changes that came just before one.
 
 use super::stall;

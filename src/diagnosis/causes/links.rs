@@ -1,5 +1,5 @@
 //! Puts each finding below the one that explains it. A check may say which state its finding only shows; for symptoms,
-//! a table says which kinds can lead to which, and `model::causality` decides whether one has. What merely began at the
+//! a table says which kinds can lead to which, and `changes::causality` decides whether one has. What merely began at the
 //! same time is mentioned, and keeps its own line.
 
 use super::cause::Why;

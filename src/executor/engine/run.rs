@@ -1,5 +1,5 @@
-//! Owns a run from its confirmation to its end: one handle, which exists before anything is
-//! prepared, and one task, which the operator can stop at any wait.
+//! A run from its confirmation to its end: one handle, which exists before anything is prepared, and one task, which
+//! the operator can stop at any wait.
 
 #[cfg(test)]
 mod tests;
@@ -63,11 +63,13 @@ impl RunHandle {
     ///
     /// Returns the reason if the run never began. Nothing was sent.
     pub async fn ended(self) -> Result<RunOutcome, StartError> {
-        self.task.await.unwrap_or_else(|_gone| Ok(silent()))
+        self.task
+            .await
+            .unwrap_or_else(|_gone| Ok(unknown_outcome()))
     }
 }
 
-fn silent() -> RunOutcome {
+fn unknown_outcome() -> RunOutcome {
     RunOutcome::Unknown {
         reason: SILENT.to_owned(),
     }
@@ -190,7 +192,10 @@ impl Engine {
             ignored,
             looked: None,
             news,
-            task: self.runs.tasks.spawn(task.watched(permit, followers)),
+            task: self
+                .runs
+                .tasks
+                .spawn(task.run_and_report(permit, followers)),
         }
     }
 }
@@ -212,22 +217,23 @@ struct Task {
 
 impl Task {
     /// Drives the run to its end. If no event reports the outcome, notifies the followers here.
-    async fn watched(
+    async fn run_and_report(
         self,
         permit: Permit,
         followers: Vec<UnboundedSender<RunNews>>,
     ) -> Result<RunOutcome, StartError> {
         let run = self.record.run.clone();
-        let (ended, outcome) = match tokio::spawn(self.carried_out(permit)).await {
+        let (ended, outcome) = match tokio::spawn(self.carry_out(permit)).await {
             Ok(Ok(outcome)) => return Ok(outcome),
             Ok(Err(error)) => {
                 let outcome = error.outcome();
                 (Err(error), outcome)
             }
-            Err(_gone) => (Ok(silent()), silent()),
+            Err(_gone) => (Ok(unknown_outcome()), unknown_outcome()),
         };
         for follower in followers {
-            let (run, outcome) = (run.clone(), outcome.clone());
+            let run = run.clone();
+            let outcome = outcome.clone();
             follower.send(RunNews::Ended { run, outcome }).ok();
         }
         ended
@@ -245,7 +251,7 @@ impl Task {
         Ok((prepared, model))
     }
 
-    async fn carried_out(self, permit: Permit) -> Result<RunOutcome, StartError> {
+    async fn carry_out(self, permit: Permit) -> Result<RunOutcome, StartError> {
         let preparing = Box::pin(self.prepare(&permit));
         let (prepared, model) = unless_stopped(&self.control, preparing).await?;
         let Self {
@@ -267,7 +273,7 @@ impl Task {
             journal.subscribe(subscriber);
         }
         let new_queues = NewQueues::begin(&engine, &record).await;
-        let loss_check = new_queues.as_ref().map(|it| it as &dyn LossCheck);
+        let loss_check = new_queues.as_ref().map(|check| check as &dyn LossCheck);
         let setting = Setting {
             model: &model,
             observer: &mut FleetObserver::for_plan(Arc::clone(&engine.fleet), &record.plan),

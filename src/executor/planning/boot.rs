@@ -1,4 +1,4 @@
-//! Reads what the members of a plan apply when they start, for `runbook::boot`. The cluster's definitions are read only
+//! Reads what the members of a plan apply when they start, for `effects::boot`. The cluster's definitions are read only
 //! if a member imports any, and its queues and clients only if those differ.
 
 use crate::engine::Engine;

@@ -1,5 +1,5 @@
 //! Finds and greets the ports that clients use: beside the other readings of a plan, and again for a resume.
-//! `runbook::verification` says what follows from the replies. Changes nothing.
+//! `steps::verification` says what follows from the replies. Changes nothing.
 
 use crate::engine::Engine;
 use crate::run::greetings::greet_all;

@@ -39,24 +39,25 @@ impl Engine {
         let RunRecord { run, plan, .. } = record;
         // The opposite of what never happened to a member would be a new disruption.
         let has_happened = plan.action.node().is_none() || record.has_way_back();
-        let found = record
-            .restoration()
-            .or_else(|| WayBack::new(run, plan).filter(|_| has_happened));
-        found.ok_or_else(|| {
-            let mut refusal = NoWayBack::Irreversible(plan.action.runbook()).refusal(asked);
-            if !plan.definitions.is_empty() {
-                let restore = Runbook::DefinitionsRestore
-                    .command()
-                    .word(run)
-                    .run(&self.fleet.aim);
-                refusal.instead = Some(advice!(
-                    "{} puts all definitions back as they were before it, and deletes none that \
+        if let Some(restoration) = record.restoration() {
+            return Ok(restoration);
+        }
+        if has_happened && let Some(way_back) = WayBack::new(run, plan) {
+            return Ok(way_back);
+        }
+        let mut refusal = NoWayBack::Irreversible(plan.action.runbook()).refusal(asked);
+        if !plan.definitions.is_empty() {
+            let restore = Runbook::DefinitionsRestore
+                .command()
+                .word(run)
+                .run(&self.fleet.aim);
+            refusal.instead = Some(advice!(
+                "{} puts all definitions back as they were before it, and deletes none that \
                      came since",
-                    restore
-                ));
-            }
-            refusal
-        })
+                restore
+            ));
+        }
+        Err(refusal)
     }
 
     /// The record of a run on this cluster that has changed something.
@@ -105,9 +106,9 @@ impl Engine {
             model.input_file.clone_from(input);
             if let Some(way_back) = &way_back {
                 let mut needs = Needs::of(&way_back.guards());
-                needs
-                    .kinds
-                    .extend(way_back.restores_replicas().then_some(SourceKind::Queues));
+                if way_back.restores_replicas() {
+                    needs.kinds.insert(SourceKind::Queues);
+                }
                 for observation in Box::pin(self.observe(|kind| needs.kinds.contains(&kind))).await
                 {
                     model.apply(observation);
@@ -120,12 +121,13 @@ impl Engine {
                 self.await_statistics(begun).await;
                 continue;
             }
-            if let Some(seconds) = self
-                .fleet
-                .long_interval()
-                .filter(|_| action.vhost().is_some())
+            if action.vhost().is_some()
+                && let Some(seconds) = self.fleet.long_interval()
             {
-                draft.effects.push(Effect::change(format!("sizes, and the counts of more than a few queues, may be {seconds} s old: the brokers report that rarely")));
+                draft.effects.push(Effect::change(format!(
+                    "sizes, and the counts of more than a few queues, may be {seconds} s old: the brokers \
+                     report that rarely"
+                )));
             }
             match &way_back {
                 Some(way_back) => way_back.complete(&mut draft, &model, clock::now()),

@@ -1,4 +1,4 @@
-//! Fetches the facts that a plan lacks until it lacks none. `runbook::facts` says which those are.
+//! Fetches the facts that a plan lacks until it lacks none. `conditions::facts` says which those are.
 
 mod recount;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The ports that clients use, and what a client is offered at each. A run greets them before and after it changes
-//! members or the clients' path. `discovery` finds the ports, `remote::knock` greets them, and
-//! `runbook::verification` compares the replies.
+//! members or the clients' path. `discovery` finds the ports, `connections::knock` greets them, and
+//! `steps::verification` compares the replies.
 
 mod discovery;
 

@@ -1,5 +1,5 @@
 //! Owns what is known about how a cluster went down: what each node left on its host's disk, and
-//! what the journal of this machine recorded. Plain data; `runbook` decides who must start first.
+//! what the journal of this machine recorded. Plain data; the planner decides who must start first.
 
 use super::broker::{MetadataStore, Version};
 use crate::hosts::services::UnitState;

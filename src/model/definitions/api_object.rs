@@ -1,4 +1,4 @@
-//! Any object of the management API, read back to prove a request. `sources` fetches it, and `runbook::request` judges
+//! Any object of the management API, read back to prove a request. `sources` fetches it, and `steps::request` judges
 //! it.
 
 use serde::{Deserialize, Serialize};

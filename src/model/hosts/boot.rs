@@ -1,5 +1,5 @@
 //! What a broker applies at every start, as its host reports it: the limits of its configuration, and the
-//! definitions that it imports. Used by `runbook::boot`.
+//! definitions that it imports. Used by `effects::boot`.
 
 use crate::cluster::alarm::AlarmResource;
 use crate::cluster::broker::Version;

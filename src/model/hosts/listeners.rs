@@ -1,4 +1,4 @@
-//! What a client meets at the ports of one host. The host says where clients are sent, and `sources::listeners` tries those
+//! What a client meets at the ports of one host. The host says where clients are sent, and `sources::client_ports` tries those
 //! ports from here.
 
 use crate::model::Model;

@@ -1,5 +1,5 @@
 //! Owns what a host reports about the starts of its programs: how each last failed, and the facts
-//! that decide whether it can start now. `model::diagnosis` draws the conclusions.
+//! that decide whether it can start now. `logs::start_failures` draws the conclusions.
 
 use crate::logs::lines::Program;
 use crate::readings::source::Payload;

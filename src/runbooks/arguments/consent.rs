@@ -1,6 +1,6 @@
 //! Owns the rule that no plan loses messages as a side effect unless the operator has said so: the
 //! option `--accept-loss`, the check that refuses without it, and the sentences that name a loss.
-//! What is lost comes from `model::fate`.
+//! What is lost comes from `forecast::loss`.
 
 use super::Answers;
 use crate::effects::effect::{Kind, Stake, Weight, stakes_of};

@@ -1,4 +1,4 @@
-//! Owns `policy-set` and `policy-clear`: one request to the management API of one node, confirmed
+//! `policy-set` and `policy-clear`: one request to the management API of one node, confirmed
 //! by the other nodes. Keys are never merged: a queue has one policy in force, or none.
 
 pub(crate) mod messages;
@@ -29,7 +29,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
         Arg {
             help: "an existing policy with this name is replaced",
             ask: Some(|asking| {
-                let name = || held(asking, |rule| rule.name.raw().to_owned(), "");
+                let name = || prefilled(asking, |rule| rule.name.raw().to_owned(), "");
                 refuse_several(asking).unwrap_or_else(name)
             }),
             hints: typing::of_name,
@@ -37,7 +37,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
         },
         Arg {
             ask: Some(|asking| {
-                held(
+                prefilled(
                     asking,
                     |rule| rule.vhost.0.raw().to_owned(),
                     vhost_of_queues(asking),
@@ -56,7 +56,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             label: "applies to",
             help: "all, queues, exchanges; from 3.12 classic_queues, quorum_queues, streams",
             default: Some("all"),
-            ask: Some(kinds),
+            ask: Some(ask_for_kind),
             ..OPTION
         },
         Arg {
@@ -65,7 +65,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             value: "N",
             help: "the highest matching priority wins; ties are broken at random",
             default: Some("0"),
-            ask: Some(|asking| held(asking, |rule| rule.priority.to_string(), "0")),
+            ask: Some(|asking| prefilled(asking, |rule| rule.priority.to_string(), "0")),
             hints: typing::of_priority,
             ..OPTION
         },
@@ -75,7 +75,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             takes: Takes::Text(|text| fault(Definition::given(text))),
             value: "JSON",
             help: "such as max-length=1000, or a JSON object",
-            ask: Some(|asking| held(asking, |rule| rule.definition.as_str().to_owned(), "")),
+            ask: Some(|asking| prefilled(asking, |rule| rule.definition.as_str().to_owned(), "")),
             ..OPTION
         },
         ACCEPT_LOSS,
@@ -130,7 +130,6 @@ pub(crate) static CLEAR: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// The policy.
 const NAME: Arg = Arg {
     key: "name",
     place: Place::Word,
@@ -138,7 +137,7 @@ const NAME: Arg = Arg {
     value: "NAME",
     label: "policy",
     help: "the plan shows the command that restores it",
-    ask: Some(policies),
+    ask: Some(ask_for_policy),
     ..OPTION
 };
 
@@ -150,7 +149,7 @@ pub(crate) const PATTERN: Arg = Arg {
     value: "RE",
     help: "a regular expression over names; a dot matches any character, \\. only a dot",
     ask: Some(|asking| {
-        held(
+        prefilled(
             asking,
             |rule| rule.pattern.raw().to_owned(),
             &of_queues(asking),
@@ -159,7 +158,6 @@ pub(crate) const PATTERN: Arg = Arg {
     ..OPTION
 };
 
-/// The virtual host.
 pub(crate) const VHOST: Arg = Arg {
     key: "vhost",
     takes: Takes::Text(|text| fault(given_name(text, "a virtual host"))),
@@ -176,8 +174,8 @@ pub(crate) const VHOST_OF_CHOICE: Arg = Arg {
 };
 
 /// Starts from the selected policy, so that setting it again edits it.
-fn held(asking: &Asking<'_>, part: fn(&PolicyRule) -> String, usual: &str) -> Prompt {
-    let rule = asking.policy.and_then(|it| it.rule.as_ref());
+fn prefilled(asking: &Asking<'_>, part: fn(&PolicyRule) -> String, usual: &str) -> Prompt {
+    let rule = asking.policy.and_then(|selected| selected.rule.as_ref());
     Prompt::Text(rule.map_or_else(|| usual.to_owned(), part))
 }
 
@@ -186,7 +184,7 @@ pub(super) fn of_queues(asking: &Asking<'_>) -> String {
     let names: Vec<String> = asking
         .queues
         .iter()
-        .map(|it| pcre2::escape(it.name.0.raw()))
+        .map(|queue| pcre2::escape(queue.name.0.raw()))
         .collect();
     match names.as_slice() {
         [] => "^".to_owned(),
@@ -199,15 +197,16 @@ pub(super) fn vhost_of_queues<'a>(asking: &Asking<'a>) -> &'a str {
     asking
         .queues
         .first()
-        .map_or(DEFAULT_VHOST, |it| it.vhost.0.raw())
+        .map_or(DEFAULT_VHOST, |queue| queue.vhost.0.raw())
 }
 
 fn refuse_several(asking: &Asking<'_>) -> Option<Prompt> {
-    let policy = |it: &Subject| matches!(it, Subject::Policy { .. }).then(|| it.clone());
+    let policy =
+        |subject: &Subject| matches!(subject, Subject::Policy { .. }).then(|| subject.clone());
     asking.refuse_several("policy", policy)
 }
 
-fn kinds(asking: &Asking<'_>) -> Prompt {
+fn ask_for_kind(asking: &Asking<'_>) -> Prompt {
     let choice = |kind: ApplyTo| {
         let note = match kind {
             ApplyTo::All => "exchanges too",
@@ -216,7 +215,7 @@ fn kinds(asking: &Asking<'_>) -> Prompt {
         };
         Choice::new(&kind.to_string(), &kind.to_string()).noted(note)
     };
-    let rule = asking.policy.and_then(|it| it.rule.as_ref());
+    let rule = asking.policy.and_then(|selected| selected.rule.as_ref());
     let kind = rule.map_or(ApplyTo::Queues, |rule| rule.apply_to);
     let version = asking.model.capability(asking.now).version;
     let exists = |other: &ApplyTo| {
@@ -230,7 +229,7 @@ fn kinds(asking: &Asking<'_>) -> Prompt {
 }
 
 /// Starts at the selected policy.
-fn policies(asking: &Asking<'_>) -> Prompt {
+fn ask_for_policy(asking: &Asking<'_>) -> Prompt {
     if let Some(refusal) = refuse_several(asking) {
         return refusal;
     }
@@ -253,9 +252,9 @@ fn policies(asking: &Asking<'_>) -> Prompt {
         });
     }
     let is_selected = |choice: &Choice| {
-        asking.policy.is_some_and(|it| {
-            let vhost = it.policy.vhost.0.raw().to_owned();
-            choice.value == it.policy.name.raw() && choice.also == Some(("vhost", vhost))
+        asking.policy.is_some_and(|selected| {
+            let vhost = selected.policy.vhost.0.raw().to_owned();
+            choice.value == selected.policy.name.raw() && choice.also == Some(("vhost", vhost))
         })
     };
     let at = choices.iter().position(is_selected).unwrap_or(0);
@@ -271,7 +270,8 @@ pub(crate) fn set(
     rule: &PolicyRule,
     consent: Consent,
 ) -> Result<Draft, Refusal> {
-    let (vhost, name) = (&rule.vhost, &rule.name);
+    let vhost = &rule.vhost;
+    let name = &rule.name;
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let support = Support::of(target.model, target.now);
     let ready = Ready::new(rule.clone(), support);
@@ -285,28 +285,34 @@ pub(crate) fn set(
         .filter(|row| lacks(&before, row, rule))
         .collect();
     if !behind.is_empty() {
-        return only_waiting(checks, target, &behind, [is_set, in_force]);
+        return plan_waiting(checks, target, &behind, [is_set, in_force]);
     }
     let after = before.with(rule);
     let preview = preview(&before, &after, &ready, fullest_first(rows));
-    let (losses, still) = messages::check(&mut checks, target, (vhost, name), Some(rule), consent);
+    let (losses, no_more_losses) =
+        messages::check(&mut checks, target, (vhost, name), Some(rule), consent);
     let exposure = Safeguards::new(target.model, vhost, rows, target.now).after_setting(rule);
-    let mut blast = [
+    let mut effects = [
         words::exposed(&exposure),
         words::of_set(target, rule, &preview),
         losses,
     ]
     .concat();
-    blast.extend(words::unsupported(&ready, rows).map(Effect::change));
-    let back = way_back(&before, vhost, name);
-    blast.push(words::undo(target, back.as_ref(), name));
+    effects.extend(words::unsupported(&ready, rows).map(Effect::change));
+    let undo = way_back(&before, vhost, name);
+    effects.push(words::undo(target, undo.as_ref(), name));
     let title = format!("set the policy {name} of vhost {vhost}");
     let call = ApiCall::SetPolicy { rule: rule.clone() };
     let step = asks(target, "policy-set", title, DEADLINE, call)
-        .only_if(may_change(target, &before, (vhost, name), still))
+        .only_if(preconditions(
+            target,
+            &before,
+            (vhost, name),
+            no_more_losses,
+        ))
         .proved_by([is_set])
         .and_until([in_force]);
-    Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
+    Ok(checks.plan(target, effects, vec![step])?.undone_with(undo))
 }
 
 /// The target is the member whose management API gets the request.
@@ -325,28 +331,29 @@ pub(crate) fn clear(
         .iter()
         .filter(|row| is_under(row, vhost, name))
         .collect();
-    let back = way_back(&before, vhost, name);
-    let (losses, still) = messages::check(&mut checks, target, (vhost, name), None, consent);
-    let blast = match before.named(name) {
+    let undo = way_back(&before, vhost, name);
+    let (losses, no_more_losses) =
+        messages::check(&mut checks, target, (vhost, name), None, consent);
+    let effects = match before.named(name) {
         Some(rule) => {
             let gone = before.parse(rule);
             let after = before.without(name);
             let preview = preview(&before, &after, &gone, fullest_first(rows));
             let safeguards = Safeguards::new(target.model, vhost, rows, target.now);
-            let mut blast = words::exposed(&safeguards.after_clearing(name));
-            blast.extend(words::of_clear(target, rule, &preview));
-            blast.extend(losses);
-            blast.push(words::undo(target, back.as_ref(), name));
-            blast
+            let mut effects = words::exposed(&safeguards.after_clearing(name));
+            effects.extend(words::of_clear(target, rule, &preview));
+            effects.extend(losses);
+            effects.push(words::undo(target, undo.as_ref(), name));
+            effects
         }
         None if before.unread.contains(name) => {
             [vec![words::unread(known(target), name)], losses].concat()
         }
         None if under.is_empty() => vec![words::absent(&before, vhost, name)],
-        None => return only_waiting(checks, target, &under, [is_gone, nowhere]),
+        None => return plan_waiting(checks, target, &under, [is_gone, nowhere]),
     };
     let title = format!("remove the policy {name} of vhost {vhost}");
-    let before = may_change(target, &before, (vhost, name), still);
+    let before = preconditions(target, &before, (vhost, name), no_more_losses);
     let call = ApiCall::ClearPolicy {
         vhost: vhost.clone(),
         name: name.clone(),
@@ -355,12 +362,12 @@ pub(crate) fn clear(
         .only_if(before)
         .proved_by([is_gone])
         .and_until([nowhere]);
-    Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
+    Ok(checks.plan(target, effects, vec![step])?.undone_with(undo))
 }
 
 /// The plan for a change that was made before, but that some queues do not report. Their statistics may
 /// only be late, so it waits, and does not refuse.
-fn only_waiting(
+fn plan_waiting(
     mut checks: Checks<'_>,
     target: Target<'_>,
     behind: &[&QueueRow],
@@ -419,7 +426,7 @@ pub(crate) fn asks(
 
 /// The policies from the time of planning must be unchanged, so that the undo is still valid.
 /// `harmless` says that no more messages go than the plan names.
-fn may_change(
+fn preconditions(
     target: Target<'_>,
     before: &Policies,
     (vhost, name): (&VhostName, &PolicyName),

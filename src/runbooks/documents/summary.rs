@@ -1,5 +1,5 @@
 //! The short form of a plan: what happens, what is lost, warnings, interruptions and steps, in that order.
-//! The console and the terminal lay it out through `view::summary`.
+//! The console and the terminal lay it out through `widgets::summary`.
 
 use super::export::word;
 use super::written::Written;

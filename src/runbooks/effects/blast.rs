@@ -1,4 +1,4 @@
-//! The effects of stopping, draining or removing members. The figures come from `model::impact`.
+//! The effects of stopping, draining or removing members. The figures come from `outage::impact`.
 
 use super::effect::{Kind, Stake};
 use crate::plan::difference::TRAFFIC;

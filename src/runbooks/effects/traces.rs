@@ -1,4 +1,4 @@
-//! What a step does to a member, a server or a program, in the terms of `model::run_facts`. It follows from the stored
+//! What a step does to a member, a server or a program, in the terms of `cluster::run_facts`. It follows from the stored
 //! plan alone, so the journals of every release have it.
 
 use crate::prelude::*;

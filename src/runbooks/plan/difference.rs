@@ -1,5 +1,5 @@
 //! Compares a confirmed plan with one that was made after the wait, and decides which of the two runs. Used by
-//! `runs::offer` and `engine::recheck`. Only types are compared; a sentence is only shown.
+//! `record::offer` and `planning::recheck`. Only types are compared; a sentence is only shown.
 
 mod intent;
 

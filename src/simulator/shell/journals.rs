@@ -1,4 +1,4 @@
-//! Owns the journal copies on a simulated host, and mimics the scripts of `invocation::journals`.
+//! Owns the journal copies on a simulated host, and mimics the scripts of `host::journals`.
 
 use rmqtop_commands::JournalPart;
 use rmqtop_commands::host::journals::{GOES_ON_OTHERWISE, TOO_SHORT};

@@ -27,7 +27,7 @@ impl HaproxyCounters {
         parse(
             &self
                 .0
-                .reach
+                .access
                 .link()
                 .ok()?
                 .read(&read, SOCKET_LIMIT)
@@ -40,7 +40,7 @@ impl HaproxyCounters {
 
 impl AskOne for HaproxyCounters {
     fn source(&self) -> SourceId {
-        self.0.reach.source(SourceKind::HaproxyCounters)
+        self.0.access.source(SourceKind::HaproxyCounters)
     }
 
     async fn fetch_password(&self) -> Result<(), SourceFailure> {

@@ -89,7 +89,7 @@ async fn a_slow_page_still_gets_its_addresses() {
     // Cached while the page was fast; the socket no longer responds.
     let mut stats = csv::parse(SOCKET, StatsVia::Socket, "socket").unwrap();
     let mut known = csv::parse(PAGE, StatsVia::Http, "page").unwrap();
-    source.learn(&mut known, Some(&mut stats));
+    source.cache_addresses(&mut known, Some(&mut stats));
     let report = ask(&source).await.unwrap();
     let expected = [Some("192.168.0.12:5672"), Some("192.168.0.14:5672")];
     assert_eq!(

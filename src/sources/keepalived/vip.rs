@@ -1,6 +1,6 @@
-//! Owns the watch on a host's addresses: a stream of changes, opened before the listing so that
-//! none is missed, or a listing every second if the stream is refused. A lost stream is reported at
-//! once: unknown never means "holds nothing".
+//! Watches the addresses of one host, to see the VIP come and go. It opens a stream of changes before the listing, so
+//! that none is missed, or lists them every second if the stream is refused. A lost stream is reported at once: unknown
+//! never means "holds nothing".
 
 mod addresses;
 #[cfg(test)]
@@ -47,7 +47,7 @@ const SETTLED_RETRY: Duration = Duration::from_secs(60);
 /// The addresses of one host.
 #[derive(Debug)]
 pub(crate) struct Addresses {
-    reach: HostAccess,
+    access: HostAccess,
 }
 
 /// Why a watch ended.
@@ -63,17 +63,17 @@ enum End {
 }
 
 impl Addresses {
-    pub(crate) fn new(reach: HostAccess) -> Self {
-        Self { reach }
+    pub(crate) fn new(access: HostAccess) -> Self {
+        Self { access }
     }
 
     async fn list(&self) -> Result<AddressTable, SourceFailure> {
-        let output = self.reach.link()?.read(&Read::Addresses, LIMIT).await?;
+        let output = self.access.link()?.read(&Read::Addresses, LIMIT).await?;
         let table = AddressTable::parse(&output.stdout);
         if table.0.is_empty() {
             // Every host has a loopback address, so an empty list is a failure.
             let words = output.stderr.lines().next().unwrap_or("no reason given");
-            let text = format!("ip addr show on {}: {words}", self.reach.host);
+            let text = format!("ip addr show on {}: {words}", self.access.host);
             return Err(SourceFailure::new(FailureKind::Server, text));
         }
         Ok(table)
@@ -124,17 +124,17 @@ impl Addresses {
     async fn stream(&self, control: &mut PollControl, failures: &mut u32) -> End {
         let begun = Instant::now();
         let opened = async {
-            let link = self.reach.link()?;
+            let link = self.access.link()?;
             let lines = timeout(LIMIT, link.lines(&Read::WatchAddresses)).await;
             lines
-                .map_err(|_elapsed| self.late())?
+                .map_err(|_elapsed| self.stream_timeout())?
                 .map_err(SourceFailure::from)
         };
         let lines = tokio::select! {
             () = control.end.cancelled() => return End::Over,
             opened = opened => match opened {
                 Ok(lines) => lines,
-                Err(failure) => return refusal(failure),
+                Err(failure) => return end_after(failure),
             },
         };
         let table = tokio::select! {
@@ -153,7 +153,7 @@ impl Addresses {
         self.follow(control, lines, table).await
     }
 
-    fn late(&self) -> SourceFailure {
+    fn stream_timeout(&self) -> SourceFailure {
         let text = format!("{}: no stream within {} s", self.id(), LIMIT.as_secs());
         SourceFailure::new(FailureKind::Timeout, text)
     }
@@ -164,12 +164,13 @@ impl Addresses {
         mut lines: Lines,
         mut table: AddressTable,
     ) -> End {
-        let (beat, mut reported_at) = (control.beat, Instant::now());
+        let beat = control.beat;
+        let mut reported_at = Instant::now();
         // The first audit follows soon: `ip monitor` may have started to listen only after the
         // listing, although its channel was opened before.
         let mut audit = Box::pin(self.list_at(reported_at + Duration::from_secs(1)));
         // Events that arrived during a listing are newer than that listing.
-        let mut since = Vec::new();
+        let mut pending_events = Vec::new();
         loop {
             let pace = *control.pace.borrow();
             let is_due = tokio::select! {
@@ -178,19 +179,19 @@ impl Addresses {
                     Some(Ok(line)) => match parse_event(&line) {
                         Some(event) => {
                             let is_change = table.apply(&event);
-                            since.push(event);
+                            pending_events.push(event);
                             is_change
                         }
                         None => false,
                     },
-                    Some(Err(error)) => return refusal(error.into()),
-                    None => return refusal(self.broken()),
+                    Some(Err(error)) => return end_after(error.into()),
+                    None => return end_after(self.stream_ended()),
                 },
                 listed = &mut audit => {
                     let interval = if pace == Pace::Resting { AUDIT_AT_REST } else { AUDIT };
                     audit = Box::pin(self.list_at(beat.next(Instant::now(), interval, pace)));
                     match listed {
-                        Ok(listed) => replace(&mut table, listed, &mut since),
+                        Ok(listed) => replace_table(&mut table, listed, &mut pending_events),
                         Err(failure) => return End::Failed(failure),
                     }
                 }
@@ -218,7 +219,7 @@ impl Addresses {
         }
     }
 
-    fn broken(&self) -> SourceFailure {
+    fn stream_ended(&self) -> SourceFailure {
         let text = format!("{}: the stream ended without a message", self.id());
         SourceFailure::new(FailureKind::Lost, text)
     }
@@ -250,7 +251,7 @@ impl Addresses {
 }
 
 /// A host that answers but refuses the stream is polled.
-fn refusal(failure: SourceFailure) -> End {
+fn end_after(failure: SourceFailure) -> End {
     use FailureKind::{Absent, Forbidden, Server};
     if matches!(failure.kind, Server | Absent | Forbidden) {
         End::Refused
@@ -261,8 +262,12 @@ fn refusal(failure: SourceFailure) -> End {
 
 /// Stores a listing and replays the events that arrived since it started. Returns whether anything
 /// changed.
-fn replace(table: &mut AddressTable, mut listed: AddressTable, since: &mut Vec<Event>) -> bool {
-    for event in since.drain(..) {
+fn replace_table(
+    table: &mut AddressTable,
+    mut listed: AddressTable,
+    pending_events: &mut Vec<Event>,
+) -> bool {
+    for event in pending_events.drain(..) {
         listed.apply(&event);
     }
     let is_change = *table != listed;
@@ -279,7 +284,7 @@ fn payload(via: AddressVia, table: AddressTable) -> Payload {
 
 impl Source for Addresses {
     fn id(&self) -> SourceId {
-        self.reach.source(SourceKind::Vip)
+        self.access.source(SourceKind::Vip)
     }
 
     fn observe(&self) -> BoxFuture<'_, Observation> {

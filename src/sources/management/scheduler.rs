@@ -10,7 +10,7 @@ mod costs;
 #[cfg(test)]
 mod tests;
 
-use super::NODES;
+use super::node_view::NODES;
 use crate::http::{Answer, Body, HttpClient};
 use crate::polling::poller::is_polling;
 use costs::{Costs, LONGEST};

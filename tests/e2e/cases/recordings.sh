@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2016
-# The outages that tests/outages replays. `tests/run record` records them again.
+# The outages that the tests of diagnosis replay. `tests/run record` records them again.
 
 bug() { damage "$3" "$1" set_bug "$1" "$2"; } # queue bug fault
 debug() { repair "$2" "$1" set_bug "$1"; }    # queue fault

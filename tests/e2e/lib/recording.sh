@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Records an outage for tests/outages: all that two consoles and `history` are given, one with SSH and one with only a
+# Records an outage for the outage tests of diagnosis: all that two consoles and `history` are given, one with SSH and one with only a
 # URL, and the truth: what was done to what, when it was repaired, and what the clients lost.
 
 RECORDINGS=${RECORDINGS:-$E2E_DIR/../fixtures/outages}

@@ -1,4 +1,4 @@
-//! One request that changes something, as data. Planners make it, and `remote` sends it. The other variants of
+//! One request that changes something, as data. Planners make it, and `connections` sends it. The other variants of
 //! `ApiCall` are translated into it here.
 
 use super::{ADMINISTRATORS, ApiCall, Method, POLICYMAKERS, encoded};
@@ -43,7 +43,7 @@ pub enum Right {
     Administrator,
 }
 
-/// What a request disrupts. `runbook::disruption` works out which clients and links that reaches.
+/// What a request disrupts. `effects::disruption` works out which clients and links that reaches.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Disrupts {

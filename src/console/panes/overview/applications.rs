@@ -39,7 +39,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
         .age(scene.at)
         .map_or_default(format::short_age);
     let headings = HEADINGS.map(|heading| vec![scene.span(Role::Dim, heading)]);
-    line(
+    draw_row(
         buf,
         paint::line(own, 0),
         scene,
@@ -52,21 +52,16 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
             .filter(|other| other.name.text() == row.name.text())
             .count()
             > 1;
-        let user = row
-            .users
-            .first()
-            .filter(|_| is_ambiguous)
-            .map(|user| format!(" ({user})"));
-        let cells = figures(row, scene);
-        line(
+        let name = match row.users.first() {
+            Some(user) if is_ambiguous => format!("{} ({user})", row.name),
+            _ => row.name.to_string(),
+        };
+        draw_row(
             buf,
             at,
             scene,
-            &scene.span_raw(
-                Role::Text,
-                format!("{}{}", row.name, user.unwrap_or_default()),
-            ),
-            cells,
+            &scene.span_raw(Role::Text, name),
+            figures(row, scene),
         );
     }
     Rect {
@@ -75,7 +70,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
     }
 }
 
-fn line(
+fn draw_row(
     buf: &mut Buffer,
     at: Rect,
     scene: &Scene<'_>,

@@ -1,5 +1,4 @@
-//! Owns the load of the members on the Overview: memory and disk against their limits, and how the
-//! clients are spread.
+//! Draws the load of the members on the Overview: memory and disk against their limits, and how the clients are spread.
 
 use crate::screen::scene::Scene;
 use crate::theme::Role;
@@ -34,26 +33,30 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let names = nodes
         .iter()
         .map(|node| text::width(scene.short(&node.name)));
-    let name = u16::try_from(names.max().unwrap_or(0))
+    let name_width = u16::try_from(names.max().unwrap_or(0))
         .unwrap_or(20)
         .min(20);
-    let group = body.width.saturating_sub(name + 4) / 3;
+    let bar_width = body.width.saturating_sub(name_width + 4) / 3;
     for (node, at) in nodes.iter().zip(paint::lines(body)) {
         let lead = Rect {
             x: at.x + 2,
-            width: name,
+            width: name_width,
             ..at
         };
         let short = scene.span_raw(Role::Text, scene.short(&node.name));
         paint::fitted(buf, lead, scene, vec![short]);
-        let gauges = gauges(node, clients(node), most);
+        let bars = [
+            memory_bar(node),
+            disk_bar(node),
+            clients_bar(clients(node), most),
+        ];
         let mut x = lead.right() + 2;
         // If space is short, drop the clients bar first: clients have no limit.
-        for (gauge, least) in gauges.into_iter().zip([18, 22, 0]) {
-            let width = group.saturating_sub(2).max(least);
+        for (bar, least) in bars.into_iter().zip([18, 22, 0]) {
+            let width = bar_width.saturating_sub(2).max(least);
             let place = Rect { x, width, ..at }.intersection(at);
             x += width + 2;
-            put(buf, place, scene, gauge);
+            draw_bar(buf, place, scene, bar);
         }
     }
 }
@@ -61,34 +64,34 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
 /// The fullest memory and the fullest disk, in one line.
 fn summary(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let nodes = scene.app.model.nodes(scene.at);
-    let all: Vec<[Bar; 3]> = nodes.iter().map(|node| gauges(node, None, 0)).collect();
     let mut spans = vec![Span::raw("  ")];
-    for place in 0..2 {
-        let known = nodes
-            .iter()
-            .zip(&all)
-            .filter_map(|(node, gauges)| Some((node, gauges.get(place)?)));
-        let known = known.filter_map(|(node, gauge)| Some((node, gauge, gauge.share?)));
-        if let Some((node, gauge, share)) = known.max_by(|one, other| one.2.total_cmp(&other.2)) {
-            let (role, on) = if share >= NEAR {
-                (Role::Warn, format!(" on {}", scene.short(&node.name)))
-            } else {
-                (Role::Text, String::new())
-            };
-            let of_limit = if place == 0 {
-                format!(", {:.0}% of its limit", share * 100.0)
-            } else {
-                String::new()
-            };
-            spans.push(scene.span(Role::Dim, format!("fullest {} ", gauge.label)));
-            spans.push(scene.span_raw(
-                role,
-                format!(
-                    "{}{of_limit}{on}   ",
-                    gauge.figure.as_deref().unwrap_or_default()
-                ),
-            ));
+    for (bar_of, shows_share) in [
+        (memory_bar as fn(&NodeView<'_>) -> Bar, true),
+        (disk_bar, false),
+    ] {
+        let mut fullest: Option<(&NodeView<'_>, Bar, f64)> = None;
+        for node in &nodes {
+            let bar = bar_of(node);
+            if let Some(share) = bar.share
+                && fullest.as_ref().is_none_or(|(_, _, most)| share >= *most)
+            {
+                fullest = Some((node, bar, share));
+            }
         }
+        let Some((node, bar, share)) = fullest else {
+            continue;
+        };
+        let mut text = bar.figure.unwrap_or_default();
+        if shows_share {
+            text = format!("{text}, {:.0}% of its limit", share * 100.0);
+        }
+        let mut role = Role::Text;
+        if share >= NEAR {
+            role = Role::Warn;
+            text = format!("{text} on {}", scene.short(&node.name));
+        }
+        spans.push(scene.span(Role::Dim, format!("fullest {} ", bar.label)));
+        spans.push(scene.span_raw(role, text + "   "));
     }
     spans
 }
@@ -105,14 +108,15 @@ fn churn(scene: &Scene<'_>) -> String {
         ("channels", channels),
         ("queues", queues),
     ];
-    let moving = all.into_iter().filter_map(|(name, it)| {
-        let rate = |sign: char, rate: Option<f64>| {
-            rate.map_or_default(|it| format!(" {sign}{}", format::rate(it)))
-        };
-        (it.begun > Some(0.0) || it.ended > Some(0.0))
-            .then(|| format!("  {name}{}{}", rate('+', it.begun), rate('-', it.ended)))
-    });
-    moving.collect()
+    let mut parts = Vec::new();
+    for (name, rates) in all {
+        if rates.begun > Some(0.0) || rates.ended > Some(0.0) {
+            parts.push(format!("  {name}"));
+            parts.extend(rates.begun.map(|rate| format!(" +{}", format::rate(rate))));
+            parts.extend(rates.ended.map(|rate| format!(" -{}", format::rate(rate))));
+        }
+    }
+    parts.concat()
 }
 
 /// Names the member and the load balancer that have far more than their share of the clients.
@@ -138,32 +142,43 @@ fn skew<Name: PartialEq + Display>(
     ))
 }
 
-/// The bars of a member; `most` is the highest client count of any member.
-fn gauges(node: &NodeView<'_>, clients: Option<u64>, most: u64) -> [Bar; 3] {
-    let stats = node.stats;
-    let memory = stats.and_then(|it| Some((it.memory_used?, it.memory_limit?)));
-    let disk = stats.and_then(|it| Some((it.disk_free_limit?, it.disk_free?)));
-    [
-        // The disk counts as full when its free space has shrunk to the limit.
-        gauge(
-            "memory",
-            memory,
-            memory.map(|(used, _)| format::bytes(used)),
-        ),
-        gauge(
-            "disk",
-            disk,
-            disk.map(|(_, free)| format!("{} free", format::bytes(free))),
-        ),
-        Bar {
-            is_limited: false,
-            ..gauge(
-                "clients",
-                clients.map(|count| (count, most)),
-                clients.map(format::count),
-            )
-        },
-    ]
+fn memory_bar(node: &NodeView<'_>) -> Bar {
+    let memory = node
+        .stats
+        .and_then(|stats| stats.memory_used.zip(stats.memory_limit));
+    Bar {
+        label: "memory",
+        share: memory.map(|(used, limit)| share(used, limit)),
+        figure: memory.map(|(used, _)| format::bytes(used)),
+        is_limited: true,
+    }
+}
+
+/// The disk counts as full when its free space has shrunk to the limit.
+fn disk_bar(node: &NodeView<'_>) -> Bar {
+    let disk = node
+        .stats
+        .and_then(|stats| stats.disk_free.zip(stats.disk_free_limit));
+    Bar {
+        label: "disk",
+        share: disk.map(|(free, limit)| share(limit, free)),
+        figure: disk.map(|(free, _)| format!("{} free", format::bytes(free))),
+        is_limited: true,
+    }
+}
+
+/// `most` is the highest client count of any member.
+fn clients_bar(clients: Option<u64>, most: u64) -> Bar {
+    Bar {
+        label: "clients",
+        share: clients.map(|count| share(count, most)),
+        figure: clients.map(format::count),
+        is_limited: false,
+    }
+}
+
+fn share(part: u64, whole: u64) -> f64 {
+    part as f64 / whole.max(1) as f64
 }
 
 /// A part of a whole, drawn as a bar.
@@ -176,39 +191,32 @@ struct Bar {
     is_limited: bool,
 }
 
-fn gauge(label: &'static str, parts: Option<(u64, u64)>, figure: Option<String>) -> Bar {
-    let share = parts.map(|(part, whole)| part as f64 / whole.max(1) as f64);
-    Bar {
-        label,
-        is_limited: true,
-        share,
-        figure,
-    }
-}
-
 /// A limit is near from this share upwards.
 const NEAR: f64 = 0.8;
 
-fn put(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, gauge: Bar) {
-    let figure = scene.figure(gauge.figure);
-    let label = scene.span(Role::Dim, format!("{} ", gauge.label));
+fn draw_bar(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, bar: Bar) {
+    let figure = scene.figure(bar.figure);
+    let label = scene.span(Role::Dim, format!("{} ", bar.label));
     let x = paint::left(buf, at, vec![label]);
     let width = paint::spans_width(std::slice::from_ref(&figure)).max(format::COUNT_WIDTH);
     paint::right(buf, at, vec![figure]);
     let room = at.right().saturating_sub(x + width + 1);
-    let Some(share) = gauge.share.filter(|_| room >= 3) else {
+    let Some(share) = bar.share else {
         return;
     };
+    if room < 3 {
+        return;
+    }
     let role = match share {
-        share if gauge.is_limited && share >= 1.0 => Role::Crit,
-        share if gauge.is_limited && share >= NEAR => Role::Warn,
+        share if bar.is_limited && share >= 1.0 => Role::Crit,
+        share if bar.is_limited && share >= NEAR => Role::Warn,
         _ => Role::Dim,
     };
-    let bar = scene.bar(role, share, room);
+    let cells = scene.bar(role, share, room);
     let place = Rect {
         x,
         width: room,
         ..at
     };
-    paint::left(buf, place, bar);
+    paint::left(buf, place, cells);
 }

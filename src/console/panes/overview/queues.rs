@@ -1,4 +1,4 @@
-//! The Overview's queues in the order of `app::ranking`, with who consumes them.
+//! Draws the Overview's queues in the order of `ranking`, with who consumes them.
 
 use super::ranking::Line;
 use crate::panes::findings::{Findings, FindingsLine};
@@ -21,26 +21,65 @@ use rmqtop_model::{ApplicationName, QueueRow, SourceKind, Subject};
 
 type Cell = fn(&QueueRow, &Scene<'_>) -> Vec<Span<'static>>;
 
-/// The figures after the name: heading, width, the least width of a screen that has it, and cell.
-const FIGURES: [(&str, u16, u16, Cell); 5] = [
-    ("READY", 5, 0, |it, scene| {
-        if scene.app.refreshing.has(it, scene.at) {
-            return queues::ready(it, scene);
-        }
-        scene.count(
-            it.figures()
-                .ready
-                .or(it.figures().messages)
-                .filter(|_| !it.is_stream()),
-        )
-    }),
-    ("TREND", 10, 76, trend),
-    ("UNACKED", 7, 100, |it, scene| {
-        scene.count(it.figures().unacknowledged.filter(|_| !it.is_stream()))
-    }),
-    ("IN", 7, 0, |it, scene| scene.rate(it.figures().published)),
-    ("OUT", 7, 0, |it, scene| scene.rate(it.figures().delivered)),
+/// A column after the name.
+struct Figure {
+    heading: &'static str,
+    width: u16,
+    /// The narrowest screen that has this column.
+    least_screen: u16,
+    cell: Cell,
+}
+
+const FIGURES: [Figure; 5] = [
+    Figure {
+        heading: "READY",
+        width: 5,
+        least_screen: 0,
+        cell: ready,
+    },
+    Figure {
+        heading: "TREND",
+        width: 10,
+        least_screen: 76,
+        cell: trend,
+    },
+    Figure {
+        heading: "UNACKED",
+        width: 7,
+        least_screen: 100,
+        cell: unacknowledged,
+    },
+    Figure {
+        heading: "IN",
+        width: 7,
+        least_screen: 0,
+        cell: |row, scene| scene.rate(row.figures().published),
+    },
+    Figure {
+        heading: "OUT",
+        width: 7,
+        least_screen: 0,
+        cell: |row, scene| scene.rate(row.figures().delivered),
+    },
 ];
+
+fn ready(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    if scene.app.refreshing.has(row, scene.at) {
+        queues::ready(row, scene)
+    } else if row.is_stream() {
+        scene.count(None)
+    } else {
+        scene.count(row.figures().ready.or(row.figures().messages))
+    }
+}
+
+fn unacknowledged(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    if row.is_stream() {
+        scene.count(None)
+    } else {
+        scene.count(row.figures().unacknowledged)
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct QueuesSheet<'a> {
@@ -111,7 +150,7 @@ impl<'a> QueuesSheet<'a> {
             .unwrap_or(u16::MAX)
             .min(area.width * if area.width < 100 { 3 } else { 4 } / 10);
         let dim = |words: &str| vec![scene.span(Role::Dim, words)];
-        line(
+        draw_row(
             buf,
             paint::line(area, 0),
             scene,
@@ -124,7 +163,7 @@ impl<'a> QueuesSheet<'a> {
             if Some(*place) == self.selected {
                 paint::select(buf, at, scene, Focused::Yes);
             }
-            line(
+            draw_row(
                 buf,
                 at,
                 scene,
@@ -144,7 +183,7 @@ impl<'a> QueuesSheet<'a> {
     }
 }
 
-fn line(
+fn draw_row(
     buf: &mut Buffer,
     at: Rect,
     scene: &Scene<'_>,
@@ -160,12 +199,16 @@ fn line(
         vec![scene.span_raw(role, name)],
     );
     let mut x = at.x + width + 4;
-    for (heading, width, _, cell) in FIGURES
-        .into_iter()
-        .filter(|(.., least, _)| at.width >= *least)
-    {
-        paint::right(buf, place(x, width), figure(heading, cell));
-        x += width + 2;
+    for column in FIGURES {
+        if at.width < column.least_screen {
+            continue;
+        }
+        paint::right(
+            buf,
+            place(x, column.width),
+            figure(column.heading, column.cell),
+        );
+        x += column.width + 2;
     }
     paint::fitted(buf, place(x, at.width), scene, rest);
 }
@@ -179,40 +222,36 @@ fn name(line: &Line) -> String {
 
 /// How many queues are on screen, or how old their figures are.
 fn title(scene: &Scene<'_>, shown: usize) -> String {
-    let model = &scene.app.model;
-    let late = model
-        .queues
-        .seen_at()
-        .filter(|at| scene.at.since(*at) > SourceKind::Queues.spec().interval * 5);
-    let all = model.queues.last().map_or(0, |page| page.rows.len());
-    match scene
-        .app
-        .changes
-        .depth
-        .swept_at
-        .or(late)
-        .filter(|_| shown > 0)
-    {
-        Some(at) => format!("QUEUE {} ago", format::short_age(scene.at.since(at))),
-        None if (1..all).contains(&shown) => {
-            format!("QUEUE {shown} of {}", format::count(all as u64))
-        }
-        None => "QUEUE".to_owned(),
+    if shown == 0 {
+        return "QUEUE".to_owned();
+    }
+    let list = &scene.app.model.queues;
+    let late_after = SourceKind::Queues.spec().interval * 5;
+    let listed_at = list.seen_at().filter(|at| scene.at.since(*at) > late_after);
+    if let Some(at) = scene.app.changes.depth.swept_at.or(listed_at) {
+        return format!("QUEUE {} ago", format::short_age(scene.at.since(at)));
+    }
+    let all = list.last().map_or(0, |page| page.rows.len());
+    if shown < all {
+        format!("QUEUE {shown} of {}", format::count(all as u64))
+    } else {
+        "QUEUE".to_owned()
     }
 }
 
 /// The brokers' samples; with very many queues, the growth between two counts.
 fn trend(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    if let Some(samples) = scene.trend(&Subject::queue(&row.vhost, &row.name)) {
+        return vec![samples];
+    }
     let mut growing = scene.app.changes.depth.growing.iter();
-    let growth = growing.find(|it| it.name == row.name && it.vhost == row.vhost);
-    let growth = growth
-        .filter(|_| scene.app.model.counts_apart)
-        .map(|it| scene.span(Role::Dim, format!("+{}", format::rate(it.figure))));
-    Vec::from_iter(
-        scene
-            .trend(&Subject::queue(&row.vhost, &row.name))
-            .or(growth),
-    )
+    if scene.app.model.counts_apart
+        && let Some(growth) =
+            growing.find(|queue| queue.name == row.name && queue.vhost == row.vhost)
+    {
+        return vec![scene.span(Role::Dim, format!("+{}", format::rate(growth.figure)))];
+    }
+    Vec::new()
 }
 
 /// Its trouble, and then the application that has it, or else those that consume.
@@ -224,13 +263,13 @@ fn consumers(line: &Line, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let thing = Subject::queue(&first.vhost, &first.name);
     let own = (!is_well(first)).then(|| queues::state(first, scene));
     let mut spans = scene.flag(&thing).or(own).unwrap_or_default();
-    let known = model.consumers_of_all(&line.members).unwrap_or_default();
-    let names = known.iter().map(|(name, number)| match number {
+    let applications = model.consumers_of_all(&line.members).unwrap_or_default();
+    let names = applications.iter().map(|(name, number)| match number {
         1 => name.to_string(),
         _ => format!("{name} x{number}"),
     });
     let culprit =
-        culprit(&thing, scene).filter(|name| !spans.is_empty() && !known.contains_key(name));
+        culprit(&thing, scene).filter(|name| !spans.is_empty() && !applications.contains_key(name));
     let words = match (
         culprit,
         readers::laggard(first, scene),
@@ -242,7 +281,7 @@ fn consumers(line: &Line, scene: &Scene<'_>) -> Vec<Span<'static>> {
         (.., Some(0)) if spans.is_empty() => "nobody".to_owned(),
         (.., Some(0) | None) => String::new(),
         // The names are read less often than the count.
-        (.., Some(number)) if known.values().sum::<usize>() as u64 != number => {
+        (.., Some(number)) if applications.values().sum::<usize>() as u64 != number => {
             count(number, "consumer")
         }
         _ => names.collect::<Vec<_>>().join(", "),
@@ -254,7 +293,9 @@ fn consumers(line: &Line, scene: &Scene<'_>) -> Vec<Span<'static>> {
             .trim_start_matches("; ")
             .to_owned(),
     };
-    spans.extend((!spans.is_empty()).then(|| Span::raw("  ")));
+    if !spans.is_empty() {
+        spans.push(Span::raw("  "));
+    }
     spans.push(scene.span_raw(Role::Dim, words));
     spans
 }

@@ -29,22 +29,28 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         figure,
         points: samples
             .iter()
-            .map(|it| (it.age(scene.at).as_secs_f64(), value(it)))
+            .map(|sample| (sample.age(scene.at).as_secs_f64(), value(sample)))
             .collect(),
     };
     let rates = vec![
-        series("in", totals.publish_rate.map(format::rate), |it| it.publish),
-        series("out", totals.deliver_rate.map(format::rate), |it| {
-            it.deliver
+        series("in", totals.publish_rate.map(format::rate), |sample| {
+            sample.publish
         }),
-        series("ack", totals.ack_rate.map(format::rate), |it| it.ack),
+        series("out", totals.deliver_rate.map(format::rate), |sample| {
+            sample.deliver
+        }),
+        series("ack", totals.ack_rate.map(format::rate), |sample| {
+            sample.ack
+        }),
     ];
     let ready = scene.app.model.waiting_messages(totals.ready);
     let lengths = vec![
-        series("ready", ready.map(format::count), |it| it.ready),
-        series("unacked", totals.unacknowledged.map(format::count), |it| {
-            it.unacknowledged
-        }),
+        series("ready", ready.map(format::count), |sample| sample.ready),
+        series(
+            "unacked",
+            totals.unacknowledged.map(format::count),
+            |sample| sample.unacknowledged,
+        ),
     ];
     let charts = [(rates, chart::RATES), (lengths, chart::LENGTHS)].map(|(series, hues)| Chart {
         series,
@@ -159,7 +165,7 @@ fn doubt(scene: &Scene<'_>, samples: &[&MetricsSample]) -> Option<String> {
     } else if scene.app.hides_streams_in_total() {
         Some("ready includes what streams keep".to_owned())
     } else {
-        let dips = samples.iter().any(|it| it.lacks_queues);
+        let dips = samples.iter().any(|sample| sample.lacks_queues);
         dips.then(|| "the length dips while a queue is down".to_owned())
     }
 }

@@ -1,4 +1,4 @@
-//! The cause and the step for an entry that `model::known_errors` knows. F3 reports an entry whether or not it does.
+//! The cause and the step for an entry that `logs::known_errors` knows. F3 reports an entry whether or not it does.
 
 use crate::causes::cause::{Cause, Proof};
 use rmqtop_model::logs::known_errors;

@@ -133,7 +133,7 @@ const ROUTINE: [&str; 13] = [
     "receiving proxy header: 'closed",
     "receiving proxy header: closed",
 ];
-/// What a broker logs when a run greets its ports (`remote::knock`). Nothing there tells rmqtop from a client.
+/// What a broker logs when a run greets its ports (`connections::knock`). Nothing there tells rmqtop from a client.
 const GREETINGS: [&str; 4] = [
     "client uses an invalid ID",
     "client ID must be provided for non-clean session",

@@ -1,4 +1,4 @@
-//! Owns `rename-cluster`. Federation, shovels and exporters may know the cluster by its name.
+//! `rename-cluster`. Federation, shovels and exporters may know the cluster by its name.
 
 use crate::prelude::*;
 use rmqtop_model::ClusterName;
@@ -32,7 +32,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 pub(crate) fn plan(target: Target<'_>, name: &ClusterName) -> Result<Draft, Refusal> {
     let was = target.model.cluster_name();
     let was = was.map_or_else(|| "by its old name".to_owned(), |was| format!("as {was}"));
-    let blast = vec![Effect::change(format!(
+    let effects = vec![Effect::change(format!(
         "anything that refers to the cluster {was} no longer recognises it: federation, \
         shovels, dashboards; clients are not affected"
     ))];
@@ -41,5 +41,5 @@ pub(crate) fn plan(target: Target<'_>, name: &ClusterName) -> Result<Draft, Refu
         .ctl(target.node, CtlVerb::SetClusterName { name: name.clone() })
         .only_if([target.seen(NodeState::Running)])
         .proved_by([Question::cluster_named(name)]);
-    Checks::of_change(target).plan(target, blast, vec![step])
+    Checks::of_change(target).plan(target, effects, vec![step])
 }

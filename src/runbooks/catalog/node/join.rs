@@ -1,8 +1,7 @@
-//! Owns `join` and `rejoin`: a node becomes a member, whatever the cluster and its own disk still
-//! record about it. The commands depend on the release: until 4.0 a node joins with its app stopped;
-//! from 4.1 on it stops the app itself.
+//! `join` and `rejoin`: a node becomes a member, whatever the cluster and its own disk still record about it. The
+//! commands depend on the release: until 4.0 a node joins with its app stopped; from 4.1 on it stops the app itself.
 
-use super::leave::{removing, weigh_streams};
+use super::leave::{removal_steps, weigh_streams};
 use super::{replication, wipe};
 use crate::arguments::consent::Consent;
 use crate::conditions::judge::joining::holds_nothing;
@@ -46,9 +45,13 @@ pub(crate) static JOIN: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: |asked| {
         let is_ram = matches!(asked.action, Action::Join { kind, .. } if *kind == NodeType::Ram);
-        let no_ram = lacks_ram(asked).filter(|_| is_ram);
-        let is_member = asked.is_member() == Some(true);
-        no_ram.or_else(|| is_member.then(|| "it is already a member".to_owned()))
+        if is_ram && let Some(reason) = lacks_ram(asked) {
+            Some(reason)
+        } else if asked.is_member() == Some(true) {
+            Some("it is already a member".to_owned())
+        } else {
+            None
+        }
     },
     takes_down: Down::Current,
     requires: Requirements {
@@ -114,14 +117,15 @@ const JOIN_DEADLINE: Duration = Duration::from_secs(300);
 const VHOSTS_DEADLINE: Duration = Duration::from_secs(180);
 
 pub(crate) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal> {
-    let (node, via) = (target.node, target.through());
+    let node = target.node;
+    let via = target.through();
     if kind == NodeType::Ram
         && let Some(reason) = target.model.capability(target.now).lacks_ram()
     {
         let mut checks = Checks::new(target.action);
         return checks.refuse(reason, "join it as a disc member, without --ram");
     }
-    let mut checks = joining(target);
+    let mut checks = join_checks(target);
     if target.is_forgotten() {
         return checks.refuse(
             format!("{node} does not know that {via} has forgotten it, and cannot join"),
@@ -129,14 +133,14 @@ pub(crate) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal>
         );
     }
     checks.refuse_blank(target)?;
-    startable(target, &mut checks)?;
-    let mut steps = entering(target, kind, Arrival::AsSeen(&[]));
+    require_running_vm(target, &mut checks)?;
+    let mut steps = join_steps(target, kind, Arrival::AsSeen(&[]));
     if !target.is_listed() {
-        let mut blast = vec![destroyed(target)];
-        replication::restore(target, &mut steps, &mut blast);
-        blast.extend(Servers::of(target).kept);
-        let plan = checks.plan(target, blast, steps)?;
-        return Ok(plan.copying(both(target)));
+        let mut effects = vec![destroyed(target)];
+        replication::restore(target, &mut steps, &mut effects);
+        effects.extend(Servers::of(target).kept);
+        let plan = checks.plan(target, effects, steps)?;
+        return Ok(plan.copying(nodes_to_back_up(target)));
     }
     let known_as = target.model.node(node, target.now).node_type;
     if kind == NodeType::Ram && known_as == Some(NodeType::Disc) {
@@ -162,12 +166,13 @@ pub(crate) fn join(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal>
 /// boot starts with an empty disk: it considers itself a member of a cluster that has forgotten it,
 /// or its data is unusable.
 pub(crate) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refusal> {
-    let (listed, cannot_boot) = (target.is_listed(), cannot_boot(target));
-    let mut checks = joining(target);
+    let listed = target.is_listed();
+    let cannot_boot = cannot_boot(target);
+    let mut checks = join_checks(target);
     if cannot_boot {
         checks.make_all([&CURABLE, &DATA], target);
     } else {
-        startable(target, &mut checks)?;
+        require_running_vm(target, &mut checks)?;
     }
     let is_stale = listed && (cannot_boot || target.state == NodeState::AppStopped);
     if is_stale {
@@ -176,7 +181,8 @@ pub(crate) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refu
     }
     checks.verdict()?;
     let servers = Servers::of(target);
-    let (mut steps, mut blast) = (Vec::new(), Vec::new());
+    let mut steps = Vec::new();
+    let mut effects = Vec::new();
     let mut arrival = Arrival::AsSeen(&[]);
     if is_stale || cannot_boot {
         steps = servers.take_out(target, &target.still_outside());
@@ -188,29 +194,29 @@ pub(crate) fn rejoin(target: Target<'_>, consent: Consent) -> Result<Draft, Refu
         steps.extend(fresh.stop);
         if listed {
             let fate = format!("the cluster forgets {}, and it joins again", target.node);
-            blast = blast::of_removal(target, fate);
+            effects = blast::of_removal(target, fate);
             let state = NodeState::Down;
-            steps.extend(removing(Target { state, ..target }));
+            steps.extend(removal_steps(Target { state, ..target }));
         }
-        blast.extend(set_aside(target, fresh.aside.as_deref()));
+        effects.extend(wipe_effects(target, fresh.aside.as_deref()));
         steps.extend(fresh.begin);
         arrival = Arrival::Blank(&servers.used);
     } else if is_stale {
-        blast = blast::of_removal(target, format!("{} is reset, and joins again", target.node));
-        steps.extend(removing(target));
+        effects = blast::of_removal(target, format!("{} is reset, and joins again", target.node));
+        steps.extend(removal_steps(target));
     } else if !listed {
-        blast.push(destroyed(target));
+        effects.push(destroyed(target));
     }
-    steps.extend(entering(target, NodeType::Disc, arrival));
+    steps.extend(join_steps(target, NodeType::Disc, arrival));
     let mut definitions = Vec::new();
     if is_stale || !listed {
-        definitions = both(target);
-        replication::restore(target, &mut steps, &mut blast);
+        definitions = nodes_to_back_up(target);
+        replication::restore(target, &mut steps, &mut effects);
     }
     if !listed {
-        blast.extend(servers.kept);
+        effects.extend(servers.kept);
     }
-    let plan = checks.plan(target, blast, steps)?;
+    let plan = checks.plan(target, effects, steps)?;
     Ok(plan.copying(definitions))
 }
 
@@ -232,7 +238,7 @@ fn cannot_boot(target: Target<'_>) -> bool {
 
 /// The nodes whose definitions are copied before a node joins: those that stay, and those that are
 /// destroyed.
-fn both(target: Target<'_>) -> Vec<NodeName> {
+fn nodes_to_back_up(target: Target<'_>) -> Vec<NodeName> {
     let mut nodes = vec![target.through().clone()];
     if target.state == NodeState::Running {
         nodes.push(target.node.clone());
@@ -241,11 +247,15 @@ fn both(target: Target<'_>) -> Vec<NodeName> {
 }
 
 /// The cluster has gone on without a former member that serves nobody, so it misses nothing of that one's data.
-fn set_aside(target: Target<'_>, aside: Option<&str>) -> Vec<Effect> {
+fn wipe_effects(target: Target<'_>, aside: Option<&str>) -> Vec<Effect> {
     let mut effects = blast::of_wipe(target, aside);
     let is_unused = !target.is_listed() && !target.is_running();
-    if let Some(fate) = effects.first_mut().filter(|_| is_unused) {
-        let safety = aside.map_or(Safety::Blank, |_| Safety::SetAside);
+    if is_unused && let Some(fate) = effects.first_mut() {
+        let safety = if aside.is_some() {
+            Safety::SetAside
+        } else {
+            Safety::Blank
+        };
         *fate = Effect::change(fate.to_string()).safe(safety).leading();
     }
     effects
@@ -253,14 +263,19 @@ fn set_aside(target: Target<'_>, aside: Option<&str>) -> Vec<Effect> {
 
 /// Whether it is still stopped as a run left it, which removed it at no loss.
 fn is_outdated(target: Target<'_>) -> bool {
-    let left = target.model.leftovers(target.now);
-    let own = || {
-        left.iter()
-            .filter(|left| left.is_confirmed && left.trace.part.node() == Some(target.node))
-    };
-    target.state == NodeState::AppStopped
-        && own().any(|left| left.trace.condition == PartCondition::AppStopped)
-        && own().any(|left| left.trace.condition == PartCondition::Removed && left.run.found_copies)
+    if target.state != NodeState::AppStopped {
+        return false;
+    }
+    let mut was_stopped = false;
+    let mut was_removed = false;
+    for leftover in target.model.leftovers(target.now) {
+        if leftover.is_confirmed && leftover.trace.part.node() == Some(target.node) {
+            let condition = &leftover.trace.condition;
+            was_stopped |= *condition == PartCondition::AppStopped;
+            was_removed |= *condition == PartCondition::Removed && leftover.run.found_copies;
+        }
+    }
+    was_stopped && was_removed
 }
 
 pub(crate) fn destroyed(target: Target<'_>) -> Effect {
@@ -285,7 +300,7 @@ pub(crate) fn destroyed(target: Target<'_>) -> Effect {
     .leading()
 }
 
-fn joining(target: Target<'_>) -> Checks<'_> {
+fn join_checks(target: Target<'_>) -> Checks<'_> {
     let mut checks = Checks::of_change(target);
     checks.make(&COMPANY, target);
     let entry = [
@@ -312,8 +327,9 @@ fn joining(target: Target<'_>) -> Checks<'_> {
     checks
 }
 
-fn startable(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
-    let (node, host) = (target.node, &target.host.name);
+fn require_running_vm(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+    let node = target.node;
+    let host = &target.host.name;
     checks.require(
         target,
         Target::is_up,
@@ -338,32 +354,35 @@ enum Arrival<'a> {
 }
 
 /// The steps that let a node join; if it is a member, each step finds nothing to do.
-fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Step> {
-    let (node, via) = (target.node, target.through());
-    let (is_blank, put_out) = match arrival {
-        Arrival::AsSeen(put_out) => (false, put_out),
-        Arrival::Blank(put_out) => (true, put_out),
+fn join_steps(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Step> {
+    let node = target.node;
+    let via = target.through();
+    let (is_blank, taken_out) = match arrival {
+        Arrival::AsSeen(taken_out) => (false, taken_out),
+        Arrival::Blank(taken_out) => (true, taken_out),
     };
     let version = target.model.capability(target.now).version;
     let stops_first = version
         .as_ref()
         .is_none_or(|version| !version.has(Feature::JoinWhileRunning))
         && (is_blank || !target.is_listed());
-    let (mut steps, mut put_out) = (Vec::new(), put_out.to_vec());
+    let mut steps = Vec::new();
+    let mut taken_out = taken_out.to_vec();
     let may_be_reset = !is_blank && !target.is_listed() && target.state == NodeState::AppStopped;
-    if may_be_reset && version.is_some_and(|it| it.has(Feature::ResetSpoilsJoin)) {
+    if may_be_reset && version.is_some_and(|version| version.has(Feature::ResetSpoilsJoin)) {
         let servers = Servers::of(target);
         steps = servers.take_out(target, &target.still_outside());
         steps.push(start_alone(target));
-        put_out = servers.used;
+        taken_out = servers.used;
     }
     let mut before = vec![target.others_unchanged(), target.not_member()];
     if stops_first {
         let stop = target.stop_app_outside();
         // An Erlang VM that was restarted meanwhile has also started its app.
         before.extend(stop.after.clone());
-        let runs = is_blank || target.state == NodeState::Running;
-        steps.extend(runs.then_some(stop));
+        if is_blank || target.state == NodeState::Running {
+            steps.push(stop);
+        }
     }
     let join = CtlVerb::JoinCluster {
         to: via.clone(),
@@ -378,18 +397,14 @@ fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Ste
             .only_if(before)
             .proved_by([member]),
     );
-    let is_ram = (kind == NodeType::Ram).then(|| Question::type_is(node, kind));
+    let ram_proof = (kind == NodeType::Ram).then(|| Question::type_is(node, kind));
     let start = target
         .start_app()
         .proved_by([Question::peers_see(node, NodeState::Running)]);
-    steps.push(start.and_until(is_ram));
-    // A running node may fail to start a virtual host, and with it all of its queues.
-    let title = format!("wait until {node} serves every virtual host");
-    let serves = Question::virtual_hosts_run(node);
-    let wait = target.step("virtual-hosts", title, VHOSTS_DEADLINE);
-    steps.push(wait.proved_by([serves]));
-    steps.extend(Servers::of(target).put_back(target, &put_out));
-    steps.extend(target.balancers_but(&put_out));
+    steps.push(start.and_until(ram_proof));
+    steps.push(await_vhosts(target));
+    steps.extend(Servers::of(target).put_back(target, &taken_out));
+    steps.extend(target.balancers_but(&taken_out));
     steps
 }
 
@@ -401,4 +416,12 @@ fn start_alone(target: Target<'_>) -> Step {
             .start_app()
             .proved_by([Question::standalone(target.node)])
     }
+}
+
+/// A running node may fail to start a virtual host, and with it all of its queues.
+fn await_vhosts(target: Target<'_>) -> Step {
+    let title = format!("wait until {} serves every virtual host", target.node);
+    target
+        .step("virtual-hosts", title, VHOSTS_DEADLINE)
+        .proved_by([Question::virtual_hosts_run(target.node)])
 }

@@ -1,4 +1,4 @@
-//! Owns `leave` and `forget`: a member leaves by itself, or another member removes it.
+//! `leave` and `forget`: a member leaves by itself, or another member removes it.
 
 use super::replication;
 use crate::arguments::consent::{self, Consent};
@@ -82,7 +82,7 @@ pub(crate) fn leave(target: Target<'_>) -> Result<Draft, Refusal> {
     let node = target.node;
     let mut checks = Checks::new(target.action);
     checks.refuse_blank(target)?;
-    may_leave(target, &mut checks)?;
+    check_leave(target, &mut checks)?;
     let title = format!("reset {node}: it leaves the cluster, and its data is deleted");
     let reset = target
         .step("reset", title, RESET_DEADLINE)
@@ -93,15 +93,21 @@ pub(crate) fn leave(target: Target<'_>) -> Result<Draft, Refusal> {
         ])
         .proved_by([target.not_member()]);
     let alone = Question::alone(node);
-    let mut steps = vec![reset, target.start_app().proved_by([alone])];
+    let mut steps = Vec::new();
     if target.is_listed() {
-        let leftovers = forget_queues(target).into_iter();
-        steps.splice(1..1, leftovers.chain(shrink_again(target)));
-        let stop = target.is_running().then(|| target.stop_app());
-        steps.splice(0..0, shrink(target).into_iter().chain(stop));
+        steps.extend(shrink(target));
+        if target.is_running() {
+            steps.push(target.stop_app());
+        }
     }
+    steps.push(reset);
+    if target.is_listed() {
+        steps.extend(forget_queues(target));
+        steps.extend(shrink_again(target));
+    }
+    steps.push(target.start_app().proved_by([alone]));
     let fate = format!("{node} leaves, and becomes a blank cluster of its own");
-    going(target, checks, fate, steps)
+    plan_departure(target, checks, fate, steps)
 }
 
 /// Mnesia deletes the classic queues of a member that resets itself; Khepri does not.
@@ -111,26 +117,28 @@ pub(crate) fn forget_queues(target: Target<'_>) -> Option<Step> {
     } = target;
     let is_needed = model.capability(now).store == Some(MetadataStore::Khepri)
         && model.queue_rows(now).0.iter().any(is_classic);
+    if !is_needed {
+        return None;
+    }
     let former = Forgotten { gone: node.clone() };
     let title = format!(
         "delete the queues that {node} left behind, so that clients can declare them again"
     );
-    is_needed.then(|| {
-        Step::new(
-            "forget-queues",
-            title,
-            target.through_host(),
-            FORGET_DEADLINE,
-        )
-        .ctl(target.through(), CtlVerb::ForgetQueues(former.clone()))
-        .only_if([target.not_member()])
-        .proved_by([Question::queues_forgotten(former)])
-    })
+    let step = Step::new(
+        "forget-queues",
+        title,
+        target.through_host(),
+        FORGET_DEADLINE,
+    )
+    .ctl(target.through(), CtlVerb::ForgetQueues(former.clone()))
+    .only_if([target.not_member()])
+    .proved_by([Question::queues_forgotten(former)]);
+    Some(step)
 }
 
 /// The plan for a member that leaves permanently; its servers are taken out of the load balancers
 /// first.
-fn going(
+fn plan_departure(
     target: Target<'_>,
     mut checks: Checks<'_>,
     fate: String,
@@ -138,9 +146,10 @@ fn going(
 ) -> Result<Draft, Refusal> {
     let servers = Servers::of(target);
     let (files, risks) = file::out(target.into(), std::slice::from_ref(target.node));
-    let (mut before, mut blast) = (vec![target.others_unchanged()], Vec::new());
+    let mut before = vec![target.others_unchanged()];
+    let mut effects = Vec::new();
     if target.is_listed() {
-        blast = [
+        effects = [
             blast::of_removal(target, fate),
             servers.words(target.node),
             risks,
@@ -151,13 +160,14 @@ fn going(
         }
     }
     let steps = [servers.take_out(target, &before), steps, files].concat();
-    let plan = checks.plan(target, blast, steps)?;
+    let plan = checks.plan(target, effects, steps)?;
     let closing = replication::left_behind(target);
     Ok(plan.closing(closing).copying(target.kept()))
 }
 
-fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
-    let (node, via) = (target.node, target.through());
+fn check_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+    let node = target.node;
+    let via = target.through();
     if target.is_listed() {
         checks.of_removal(target);
         checks.make(&REPLICAS, target);
@@ -219,7 +229,9 @@ pub(crate) fn keep_streams(target: Target<'_>, checks: &mut Checks<'_>) -> Resul
         model, node, now, ..
     } = target;
     let mut impact = impact::removal_impact(model, node, now);
-    impact.streams.retain(|it| impact.deleted.contains(it));
+    impact
+        .streams
+        .retain(|stream| impact.deleted.contains(stream));
     if impact.streams.is_empty() {
         return Ok(());
     }
@@ -248,11 +260,11 @@ pub(crate) fn forget(target: Target<'_>, consent: Consent) -> Result<Draft, Refu
         };
         checks.of_removal(stopped);
         checks.make(&REPLICAS, stopped);
-        [vec![target.stop_node_outside()], removing(stopped)].concat()
+        [vec![target.stop_node_outside()], removal_steps(stopped)].concat()
     } else if target.is_listed() {
         checks.of_removal(target);
         checks.make_all([&DEATH, &REPLICAS], target);
-        removing(target)
+        removal_steps(target)
     } else {
         checks.of_nothing(target, "it is not a member any more");
         // Whoever forgot it may have left its replicas listed.
@@ -267,12 +279,13 @@ pub(crate) fn forget(target: Target<'_>, consent: Consent) -> Result<Draft, Refu
         reset it",
         target.node
     );
-    going(target, checks, fate, steps)
+    plan_departure(target, checks, fate, steps)
 }
 
 /// Refuses, unless the loss is accepted, if a stream has its only replica on the member that is forgotten.
 pub(super) fn weigh_streams(target: Target<'_>, checks: &mut Checks<'_>, consent: Consent) {
-    let (node, via) = (target.node, target.through());
+    let node = target.node;
+    let via = target.through();
     let rows = target.model.queue_rows(target.now).0.iter();
     let doomed = rows.filter(|row| {
         row.queue_type == Some(QueueType::Stream) && row.members == std::slice::from_ref(node)
@@ -290,7 +303,8 @@ pub(super) fn weigh_streams(target: Target<'_>, checks: &mut Checks<'_>, consent
 }
 
 fn forget_step(target: Target<'_>) -> Step {
-    let (node, via) = (target.node, target.through());
+    let node = target.node;
+    let via = target.through();
     // A running member is stopped by the previous step.
     let away = if target.is_up() {
         NodeState::AppStopped
@@ -298,8 +312,9 @@ fn forget_step(target: Target<'_>) -> Step {
         target.state
     };
     let title = format!("remove {node} from the cluster, through {via}");
-    let (gone, version) = (node.clone(), target.model.capability(target.now).version);
-    let deletes_streams = version.is_some_and(|it| it.has(Feature::ForgetDeletesStreams));
+    let gone = node.clone();
+    let version = target.model.capability(target.now).version;
+    let deletes_streams = version.is_some_and(|version| version.has(Feature::ForgetDeletesStreams));
     let verb = if deletes_streams && may_have_streams(target) {
         CtlVerb::ForgetSparingStreams(Forgotten { gone })
     } else {
@@ -314,8 +329,9 @@ fn forget_step(target: Target<'_>) -> Step {
 /// The steps that remove a member from the outside. A stopped one is forgotten before its replicas
 /// are removed: 4.3 refuses to shrink it (`node_not_running`, seen on 4.3.6), and removes them
 /// together with the member.
-pub(crate) fn removing(target: Target<'_>) -> Vec<Step> {
-    let (shrink, forget) = (shrink(target), forget_step(target));
+pub(crate) fn removal_steps(target: Target<'_>) -> Vec<Step> {
+    let shrink = shrink(target);
+    let forget = forget_step(target);
     if target.is_running() {
         let stop = target.stop_app();
         [shrink, vec![stop, forget], shrink_again(target)].concat()
@@ -328,10 +344,15 @@ pub(crate) fn removing(target: Target<'_>) -> Vec<Step> {
 /// a while, and a reset member's stay forever. Before 3.13 those of streams always stay.
 pub(crate) fn shrink(target: Target<'_>) -> Vec<Step> {
     let impact = impact::removal_impact(target.model, target.node, target.now);
-    let queues = (!impact.quorum.is_empty()).then(|| shrink_off(target, target.node));
+    let mut steps = Vec::new();
+    if !impact.quorum.is_empty() {
+        steps.push(shrink_off(target, target.node));
+    }
     // The API lists a stream's new replicas late. The step asks the broker, and is skipped if there are none.
-    let streams = target.model.has_streams().then(|| shrink_streams(target));
-    queues.into_iter().chain(streams).collect()
+    if target.model.has_streams() {
+        steps.push(shrink_streams(target));
+    }
+    steps
 }
 
 /// Queues that are declared during the run get a replica on the member until it has gone, so `shrink` is repeated after
@@ -340,17 +361,18 @@ fn shrink_again(target: Target<'_>) -> Vec<Step> {
     let Target {
         model, node, now, ..
     } = target;
-    // `rabbitmq-queues shrink` refuses a node that is no member (exit 69, seen on 4.3.6).
-    let lost = vec![node.clone()];
-    let queues = model
-        .all_queues(now)
-        .is_ok()
-        .then(|| shrink_off(target, node).ctl(target.through(), CtlVerb::DropReplicas { lost }));
-    let streams = model.has_streams().then(|| shrink_streams(target));
-    let steps = queues.into_iter().chain(streams).map(|step| Step {
-        id: format!("{}-again", step.id),
-        title: format!("for queues declared meanwhile, {}", step.title),
-        ..step
-    });
-    steps.collect()
+    let mut steps = Vec::new();
+    if model.all_queues(now).is_ok() {
+        // `rabbitmq-queues shrink` refuses a node that is no member (exit 69, seen on 4.3.6).
+        let lost = vec![node.clone()];
+        steps.push(shrink_off(target, node).ctl(target.through(), CtlVerb::DropReplicas { lost }));
+    }
+    if model.has_streams() {
+        steps.push(shrink_streams(target));
+    }
+    for step in &mut steps {
+        step.id.push_str("-again");
+        step.title.insert_str(0, "for queues declared meanwhile, ");
+    }
+    steps
 }

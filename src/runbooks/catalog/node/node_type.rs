@@ -1,8 +1,7 @@
-//! Owns `node-type`: a disc member becomes a RAM member, or the other way round. The broker resets
-//! the member and joins it again, so anything that only it had is lost. Mnesia only, until 4.2.
+//! `node-type`: a disc member becomes a RAM member, or the other way round. The broker resets the member and joins it
+//! again, so anything that only it had is lost. Mnesia only, until 4.2.
 
-use super::replication;
-use crate::catalog;
+use super::{leave, replication};
 use crate::effects::blast;
 use crate::prelude::*;
 use crate::spec::lacks_ram;
@@ -24,7 +23,7 @@ pub(crate) static NODE_TYPE: RunbookSpec = RunbookSpec {
             value: "KIND",
             label: "becomes",
             help: "it is reset and joins again; data held only there is lost",
-            ask: Some(becomes),
+            ask: Some(ask_for_type),
             ..OPTION
         },
         ACCEPT_SIDE_EFFECTS,
@@ -42,7 +41,7 @@ pub(crate) static NODE_TYPE: RunbookSpec = RunbookSpec {
 };
 
 /// Preselects the type that the node does not have.
-fn becomes(asking: &Asking<'_>) -> Prompt {
+fn ask_for_type(asking: &Asking<'_>) -> Prompt {
     let node = asking.node.map(|node| asking.model.node(node, asking.now));
     let kinds = [NodeType::Disc, NodeType::Ram].map(|kind| kind.to_string());
     let choices = kinds.iter().map(|kind| Choice::new(kind, kind)).collect();
@@ -61,9 +60,9 @@ pub(crate) fn plan(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal>
         let instead = "nothing needs to be done: every member is a disc member";
         return checks.refuse(reason, instead);
     }
-    let is_so = target.model.node(node, target.now).node_type == Some(kind);
+    let has_that_type = target.model.node(node, target.now).node_type == Some(kind);
     let shrink = shrink(target);
-    if is_so {
+    if has_that_type {
         checks.of_nothing(target, "it already has that type");
     } else {
         checks.of_removal(target);
@@ -76,7 +75,7 @@ pub(crate) fn plan(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal>
         checks.of_balancers(target);
     }
     checks.require(target, Target::is_up, "and its Erlang VM must be running")?;
-    let now_so = Question::type_is(node, kind);
+    let proof = Question::type_is(node, kind);
     let title = format!("make {node} a {kind} member");
     let change = target
         .step("change-type", title, DEADLINE)
@@ -85,10 +84,10 @@ pub(crate) fn plan(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal>
             target.seen(NodeState::AppStopped),
             target.others_unchanged(),
         ])
-        .proved_by([now_so.clone()]);
-    let start = target.start_app().and_until([now_so]);
+        .proved_by([proof.clone()]);
+    let start = target.start_app().and_until([proof]);
     let steps = vec![change, start];
-    if is_so {
+    if has_that_type {
         return checks.plan(target, Vec::new(), rotation::started(target, steps));
     }
     let mut steps = [
@@ -97,18 +96,20 @@ pub(crate) fn plan(target: Target<'_>, kind: NodeType) -> Result<Draft, Refusal>
     ]
     .concat();
     let fate = format!("{node} is reset, and joins again as a {kind} member");
-    let mut blast = blast::of_removal(target, fate);
-    blast.extend(blast::on_the_servers(target, "it serves again"));
-    replication::restore(target, &mut steps, &mut blast);
-    let plan = checks.plan(target, blast, steps)?;
+    let mut effects = blast::of_removal(target, fate);
+    effects.extend(blast::on_the_servers(target, "it serves again"));
+    replication::restore(target, &mut steps, &mut effects);
+    let plan = checks.plan(target, effects, steps)?;
     Ok(plan.copying(target.kept()))
 }
 
 /// Takes the member's replicas away before the reset, if it runs and each has another copy.
 fn shrink(target: Target<'_>) -> Vec<Step> {
     let mut queues = replication::raft_queues(target.model.queue_rows(target.now).0);
-    if !target.is_running() || queues.any(|row| row.members.iter().all(|it| it == target.node)) {
+    if !target.is_running()
+        || queues.any(|row| row.members.iter().all(|member| member == target.node))
+    {
         return Vec::new();
     }
-    catalog::shrink(target)
+    leave::shrink(target)
 }

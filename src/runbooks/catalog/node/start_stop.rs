@@ -1,7 +1,7 @@
-//! Owns what stops and starts one member: its app (`stop-app`, `start-app`, `restart-app`),
-//! its service (`stop-node`, `start-node`, `restart-node`: app and Erlang VM together), and
-//! maintenance mode (`drain`, `revive`). The load balancers send it no new clients first; HAProxy
-//! and keepalived on its own host keep running. Steps that already hold are shown and skipped.
+//! Stops and starts one member: its app (`stop-app`, `start-app`, `restart-app`), its service (`stop-node`, `start-
+//! node`, `restart-node`: app and Erlang VM together), and maintenance mode (`drain`, `revive`). The load balancers
+//! send it no new clients first; HAProxy and keepalived on its own host keep running. Steps that already hold are shown
+//! and skipped.
 
 use crate::action::StopManner;
 use crate::effects::blast;
@@ -88,14 +88,18 @@ pub(crate) static STOP_NODE: RunbookSpec = RunbookSpec {
             },
             label: "how",
             help: "kill the Erlang VM; data not yet written to disk is lost",
-            ask: Some(manner),
+            ask: Some(ask_how_to_stop),
             ..OPTION
         },
         ACCEPT_SIDE_EFFECTS,
     ],
     harm: |action| {
-        let asks = matches!(action, Action::StopNode { manner, .. } if manner.is_orderly());
-        if asks { Harm::Disruption } else { Harm::Loss }
+        let is_orderly = matches!(action, Action::StopNode { manner, .. } if manner.is_orderly());
+        if is_orderly {
+            Harm::Disruption
+        } else {
+            Harm::Loss
+        }
     },
     begins: &[
         NodeState::Running,
@@ -166,7 +170,7 @@ pub(crate) static REVIVE: RunbookSpec = RunbookSpec {
 };
 
 /// Prompts for how to stop a node only if it is not running; a running node stops on request.
-fn manner(asking: &Asking<'_>) -> Prompt {
+fn ask_how_to_stop(asking: &Asking<'_>) -> Prompt {
     let state = asking
         .node
         .map(|node| asking.model.node(node, asking.now).state);
@@ -182,7 +186,7 @@ fn manner(asking: &Asking<'_>) -> Prompt {
 }
 
 pub(crate) fn stop_app(target: Target<'_>) -> Result<Draft, Refusal> {
-    stopping_app(
+    plan_app_stop(
         target,
         "stops its app",
         rotation::stopped(target, target.stop_app()),
@@ -193,7 +197,7 @@ pub(crate) fn stop_app(target: Target<'_>) -> Result<Draft, Refusal> {
 pub(crate) fn restart_app(target: Target<'_>) -> Result<Draft, Refusal> {
     refuse_if_removed(target, &mut Checks::new(target.action))?;
     let start = target.after_cleanup(vec![target.start_app()]);
-    stopping_app(
+    plan_app_stop(
         target,
         "restarts its app",
         rotation::restarted(target, target.stop_app(), start),
@@ -211,7 +215,7 @@ fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), 
     checks.refuse(reason, Advice::from(Runbook::Rejoin.on(node)))
 }
 
-fn stopping_app(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draft, Refusal> {
+fn plan_app_stop(target: Target<'_>, verb: &str, steps: Vec<Step>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
     checks.of_stop(target, "the app is already stopped: clients lose nothing");
     checks.require(
@@ -240,7 +244,7 @@ pub(crate) fn start_app(target: Target<'_>) -> Result<Draft, Refusal> {
 
 pub(crate) fn drain(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::new(target.action);
-    let mut blast = Vec::new();
+    let mut effects = Vec::new();
     if target.draining() {
         checks.of_nothing(target, "it is already in maintenance mode");
     } else if target.lacks_safe_drain() {
@@ -252,10 +256,10 @@ pub(crate) fn drain(target: Target<'_>) -> Result<Draft, Refusal> {
         );
     } else {
         checks.of_stop(target, NOT_RUNNING);
-        blast = blast::of_drain(target);
+        effects = blast::of_drain(target);
     }
     checks.require(target, Target::is_running, ONLY_RUNNING)?;
-    checks.plan(target, blast, rotation::stopped(target, target.drain()))
+    checks.plan(target, effects, rotation::stopped(target, target.drain()))
 }
 
 pub(crate) fn revive(target: Target<'_>) -> Result<Draft, Refusal> {
@@ -270,10 +274,10 @@ const ONLY_RUNNING: &str = "and only a running member can be in maintenance mode
 pub(crate) fn start_node(target: Target<'_>) -> Result<Draft, Refusal> {
     let mut checks = Checks::of_start(target);
     checks.make(&DATA_THERE, target);
-    let fits = |target: Target<'_>| {
+    let can_start = |target: Target<'_>| {
         matches!(target.state, NodeState::Running | NodeState::Down) || target.may_be_retried()
     };
-    checks.require(target, fits, "neither running nor down")?;
+    checks.require(target, can_start, "neither running nor down")?;
     let mut start = target.start_node();
     if target.may_be_retried() {
         // systemd may begin the next attempt at any moment, and a start only joins that.
@@ -287,16 +291,16 @@ pub(crate) fn stop_node(target: Target<'_>, manner: StopManner) -> Result<Draft,
     if manner == StopManner::Kill {
         return kill(target);
     }
-    let (checks, step) = to_stop(target);
-    when_asked(target, checks, "stops", rotation::stopped(target, step))
+    let (checks, step) = service_stop(target);
+    plan_service_stop(target, checks, "stops", rotation::stopped(target, step))
 }
 
 /// If it is already down, it is only started.
 pub(crate) fn restart_node(target: Target<'_>) -> Result<Draft, Refusal> {
-    let (mut checks, step) = to_stop(target);
+    let (mut checks, step) = service_stop(target);
     checks.make(&DATA_THERE, target);
     let start = target.after_cleanup(target.unlimited(target.start_node()));
-    when_asked(
+    plan_service_stop(
         target,
         checks,
         "restarts",
@@ -305,7 +309,7 @@ pub(crate) fn restart_node(target: Target<'_>) -> Result<Draft, Refusal> {
 }
 
 /// A node that is not a member can be stopped in any state of the cluster.
-fn to_stop(target: Target<'_>) -> (Checks<'_>, Step) {
+fn service_stop(target: Target<'_>) -> (Checks<'_>, Step) {
     let mut checks = Checks::new(target.action);
     if target.is_outside() {
         checks.of_nothing(target, "it is not a member: nothing depends on it");
@@ -316,14 +320,14 @@ fn to_stop(target: Target<'_>) -> (Checks<'_>, Step) {
     }
 }
 
-fn when_asked(
+fn plan_service_stop(
     target: Target<'_>,
     mut checks: Checks<'_>,
     verb: &str,
     steps: Vec<Step>,
 ) -> Result<Draft, Refusal> {
-    let hangs_not = |target: Target<'_>| target.state != NodeState::Hung;
-    checks.require(target, hangs_not, "so it would not stop normally")?;
+    let responds = |target: Target<'_>| target.state != NodeState::Hung;
+    checks.require(target, responds, "so it would not stop normally")?;
     checks.require(target, Target::is_seen, UNSEEN)?;
     checks.plan(target, blast::of_stop(target, verb, "it runs again"), steps)
 }
@@ -347,6 +351,10 @@ fn kill(target: Target<'_>) -> Result<Draft, Refusal> {
         );
     }
     checks.require(target, Target::is_seen, UNSEEN)?;
-    let blast = blast::of_kill(target, "it runs again");
-    checks.plan(target, blast, rotation::stopped(target, target.kill_node()))
+    let effects = blast::of_kill(target, "it runs again");
+    checks.plan(
+        target,
+        effects,
+        rotation::stopped(target, target.kill_node()),
+    )
 }

@@ -2,7 +2,7 @@
 //! share the rest, with a double share for what is on screen.
 
 use super::Cadence;
-use crate::polling::poller;
+use super::pause::{IDLE_SHARE, is_vital};
 use rmqtop_model::{Demand, Ordered, SourceId, SourceKey, SourceKind};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -70,7 +70,7 @@ impl Budget {
                 at: Instant::now(),
             },
         );
-        let mut active = work * poller::IDLE_SHARE;
+        let mut active = work * IDLE_SHARE;
         if is_list {
             active = active.max(net.div_f64(fair_share(
                 claims.values().map(|claim| claim.active).collect(),
@@ -78,7 +78,7 @@ impl Budget {
             )));
         }
         // What is on screen, and what shows that a member has stopped, is not slowed down further.
-        if is_on_demand || poller::is_vital(source.kind) {
+        if is_on_demand || is_vital(source.kind) {
             return Allowance {
                 active,
                 resting: Duration::ZERO,

@@ -1,6 +1,7 @@
 //! Tests the actor in virtual time: interval, timeout, back-off, signals, pause and shutdown.
 
-use super::{BACKOFF_CAP, Budget, Cadence, Neighbours, PollControl, pause_after, poll};
+use super::pause::BACKOFF_CAP;
+use super::{Budget, Cadence, Neighbours, PollControl, pause_after, poll};
 use crate::polling::beat::Beat;
 use crate::source::{Source, seen};
 use futures_util::FutureExt;

@@ -1,5 +1,5 @@
 //! What the definitions that a member imports when it starts do to the cluster, by the loss model of a restore. Unlike a
-//! restore, a start overwrites every user, and sets the policies in the order of the file. Used by `runbook::boot`.
+//! restore, a start overwrites every user, and sets the policies in the order of the file. Used by `effects::boot`.
 
 use super::changes::{NAMED, is_reserved};
 use super::{losses, message_facts};
