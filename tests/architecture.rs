@@ -159,24 +159,12 @@ fn no_crate_has_two_types_of_one_name() {
     }
 }
 
-/// What runbooks share names none of them; only the planner uses their table.
+/// The folders of the catalog are private, so what runbooks share can use only what the catalog exports by name.
 #[test]
 fn the_machinery_imports_no_runbook() {
-    for (path, text) in sources() {
-        let may_use = [
-            "runbooks/action",
-            "runbooks/catalog",
-            "runbooks/planner",
-            "runbooks/lib",
-        ];
-        if is_in(&path, "runbooks") && !may_use.iter().any(|place| is_in(&path, place)) {
-            assert!(
-                !code(&text).contains("crate::catalog"),
-                "{}",
-                path.display()
-            );
-        }
-    }
+    let public_module = Regex::new(r"(?m)^pub\S* mod .*").unwrap();
+    let catalog = include_str!("../src/runbooks/catalog.rs");
+    assert_eq!(public_module.find(catalog), None);
 }
 
 /// A pane is public, so the compiler does not notice if it is missing from the table.

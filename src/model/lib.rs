@@ -187,6 +187,7 @@ pub use syntax::rabbitmq::ConfSetting;
 pub use text::Shown;
 pub use text::aim::{Aim, Rmqtop};
 pub use text::filter::FilterCondition;
+pub use text::markdown::{Markdown, Markup};
 pub use text::secrets::Masker;
 pub use text::withheld::Withheld;
 pub use vip::capture::Advert;

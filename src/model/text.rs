@@ -7,6 +7,7 @@ pub(crate) mod aim;
 pub mod escape;
 pub mod filter;
 pub mod format;
+pub(crate) mod markdown;
 pub mod secrets;
 pub mod values;
 pub(crate) mod withheld;

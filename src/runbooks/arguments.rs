@@ -11,8 +11,8 @@ pub(crate) mod hint;
 pub use asking::Asking;
 pub(crate) use asking::one_at_a_time;
 
-use crate::documents::written::sentence;
 use hint::{Completion, Hint, Typing};
+use rmqtop_model::text::words::capitalised;
 use rmqtop_model::{NodeName, PolicyPattern, Shown};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -139,7 +139,7 @@ impl Arg {
         if typed.any(|word| Some(word) == first) {
             self.help.to_owned()
         } else {
-            sentence(self.help)
+            capitalised(self.help)
         }
     }
 

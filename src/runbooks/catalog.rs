@@ -1,5 +1,4 @@
-//! The table of all runbooks, and a folder or file for each family. The rest of this crate is what they share, and
-//! names none of them.
+//! The table of all runbooks, and a folder or file for each family. The rest of this crate is what they share.
 
 mod access;
 mod clients;
@@ -7,17 +6,21 @@ mod cluster;
 mod declaration;
 mod haproxy;
 mod messages;
-pub(crate) mod node;
+mod node;
 mod policy;
 mod replicas;
 mod routes;
 mod upgrade;
-pub(crate) mod vhost;
+mod vhost;
 mod vip;
 
+// What a resume, an undo or a start needs from a runbook.
+pub(crate) use node::join::destroyed as joining_effect;
 pub(crate) use node::leave::{forget_queues, keep_streams, shrink};
+pub(crate) use node::replication::restore as restore_replicas;
 pub(crate) use routes::exchange::declared_bindings;
 pub(crate) use routes::publish::{ROUTE, envelope};
+pub(crate) use vhost::definitions_restore::at_boot;
 
 use crate::action::{
     PackageManner, Patience, Removal, ReplayInto, RestartManner, Selection, ServerManner,

@@ -4,4 +4,4 @@ mod drill_chart;
 pub mod export;
 pub mod run_report;
 pub mod summary;
-pub mod written;
+mod written;

@@ -7,9 +7,9 @@ use crate::arguments::hint::Hint;
 use crate::arguments::{Answers, Arg, Fault, NODE, Place, Takes};
 use crate::conditions::contained::Outside;
 use crate::conditions::requirements::{API_ONLY, Requirements};
-use crate::documents::written::sentence;
 use crate::plan::target::Asked;
 use rmqtop_commands::shell::argv::quoted;
+use rmqtop_model::text::words::capitalised;
 use rmqtop_model::{NodeState, Shown, SourceKind};
 use serde_json::{Map, Value};
 use std::fmt;
@@ -181,7 +181,7 @@ impl RunbookSpec {
 
     /// Its summary and details, as sentences.
     pub fn about(&self) -> String {
-        match (sentence(self.words), self.details) {
+        match (capitalised(self.words), self.details) {
             (words, "") => words,
             (words, details) => format!("{words}. {details}"),
         }

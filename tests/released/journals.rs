@@ -4,6 +4,7 @@
 use crate::{Home, RELEASES, cluster, files_in, text_of, written};
 use rmqtop_commands::Change;
 use rmqtop_executor::{HostRuns, Tail, journal};
+use rmqtop_model::Aim;
 use rmqtop_model::{QueueType, ServiceName};
 use rmqtop_runbooks::conditions::checks;
 use rmqtop_runbooks::documents::run_report;
@@ -79,7 +80,10 @@ fn every_journal_opens_whole() {
             assert_eq!(lost(was, &is), None, "{name}");
         }
         let record = RunRecord::fold(&is).unwrap();
-        for report in [run_report::text(&record), run_report::markdown(&record)] {
+        for report in [
+            run_report::text(&record, &Aim::default()),
+            run_report::markdown(&record, &Aim::default()),
+        ] {
             assert!(report.contains(&record.run.to_string()), "{name}");
         }
         let answer = format!("journal {}\n{journal}\nend\n", record.run);

@@ -9,8 +9,8 @@ use clap::parser::ValueSource;
 use clap::{ArgAction, ArgMatches, Command, FromArgMatches, Subcommand, value_parser};
 use rmqtop_connections::Cluster;
 use rmqtop_executor::Engine;
+use rmqtop_model::text::words::capitalised;
 use rmqtop_model::{Inventory, NodeName, RunId};
-use rmqtop_runbooks::documents::written::sentence;
 use rmqtop_runbooks::{
     Action, Answers, Arg, Attestation, Consent, Place, Runbook, RunbookSpec, Takes,
 };
@@ -123,7 +123,7 @@ impl FromArgMatches for Given {
 
 fn subcommand(runbook: Runbook) -> Command {
     let spec = runbook.spec();
-    let command = Command::new(spec.name).about(sentence(spec.words));
+    let command = Command::new(spec.name).about(capitalised(spec.words));
     let command = command.long_about(spec.about());
     let command = command.after_help(format!(
         "{}Needs: {}",

@@ -111,5 +111,5 @@ pub(super) fn print(record: &ProcedureRecord, format: RunsFormat, out: &Out) -> 
             bail!("a procedure is printed as text, json or markdown")
         }
     };
-    Ok(out.line(&text)?)
+    Ok(out.line(text.trim_end_matches('\n'))?)
 }

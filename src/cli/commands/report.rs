@@ -14,13 +14,12 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rmqtop_console::panes::panes;
 use rmqtop_console::widgets::words;
-use rmqtop_console::{App, Event, Msg, Run, Setup};
+use rmqtop_console::{App, Event, Msg, Setup};
 use rmqtop_diagnosis::Finding;
 use rmqtop_diagnosis::rules::flow::coverage;
 use rmqtop_executor::{StateDir, journal};
-use rmqtop_model::text::escape::markdown;
 use rmqtop_model::text::format;
-use rmqtop_model::{Mode, Moment, ReadOnly, Rmqtop, Without, clock, input};
+use rmqtop_model::{Markdown, Markup, Mode, Moment, ReadOnly, Rmqtop, Without, clock, input};
 use rmqtop_runbooks::RunRecord;
 use std::io::Write;
 use std::path::PathBuf;
@@ -66,14 +65,14 @@ pub(crate) async fn run(options: &Options, args: &ReportArgs, out: &Out) -> anyh
     let runs = journals
         .iter()
         .filter_map(|(_, record)| record.as_ref().ok());
-    let mut lines = sections(&app, &found, runs, now);
-    lines.splice(
-        1..1,
-        chronicle
-            .iter()
-            .flat_map(|chronicle| post_mortem::sections(&app, chronicle)),
-    );
-    let text = lines.join("\n") + "\n";
+    let mut document = new_report(&app, now);
+    if let Some(chronicle) = &chronicle {
+        post_mortem::write(&mut document, &app, chronicle);
+    }
+    write_findings(&mut document, &app, &found, now);
+    write_state(&mut document, &app, now);
+    write_runs(&mut document, &app, runs, now);
+    let text = document.into_text();
     let Some(path) = args.output.as_ref().map(input::typed_path) else {
         return Ok(std::io::stdout().write_all(text.as_bytes()).map(|()| 0)?);
     };
@@ -86,35 +85,186 @@ pub(crate) async fn run(options: &Options, args: &ReportArgs, out: &Out) -> anyh
 
 /// The report of a console.
 pub(super) fn of_console(app: &App, now: Moment) -> String {
-    let runs = app
-        .runs
-        .sorted()
-        .into_iter()
-        .filter_map(|(_, run)| run.as_ref().ok());
-    let mut lines = sections(
-        app,
-        &app.findings,
-        runs.map(|run: &Run| &run.record),
-        app.shown_at(now),
-    );
-    let entries = app
-        .changes
-        .entries()
-        .filter(|it| !matches!(it.what, Event::Run { .. }));
-    let rows = entries.take(CHANGES).map(|it| {
-        [
-            time(app, it.at.wall),
-            it.words(),
-            it.cause.clone().unwrap_or_default(),
-        ]
-    });
-    lines.extend(["", "## Timeline", ""].map(str::to_owned));
-    lines.extend(table(
-        ["time", "change", "cause"],
-        rows,
-        "Nothing has changed since the console was started.",
+    let now = app.shown_at(now);
+    let runs = app.runs.sorted().into_iter();
+    let runs = runs.filter_map(|(_, run)| Some(&run.as_ref().ok()?.record));
+    let mut document = new_report(app, now);
+    write_findings(&mut document, app, &app.findings, now);
+    write_state(&mut document, app, now);
+    write_runs(&mut document, app, runs, now);
+    write_timeline(&mut document, app);
+    document.into_text()
+}
+
+fn new_report(app: &App, now: Moment) -> Markdown {
+    let taken = now.wall.to_zoned_datetime(app.setup.zone.clone());
+    Markdown::new(format!(
+        "{}, {}",
+        app.setup.cluster,
+        taken.strftime("%F %T %Z")
+    ))
+}
+
+fn write_findings(document: &mut Markdown, app: &App, findings: &[Finding], now: Moment) {
+    document.section("Findings");
+    if findings.iter().all(Finding::is_note) {
+        document.paragraph(match coverage::growing_backlog(&app.model, now) {
+            Some(growing) => format!("The queue {growing}."),
+            None => format!("Nothing is wrong{}.", coverage::unseen(&app.model, now)),
+        });
+    }
+    for finding in findings {
+        if finding.is_in_family {
+            continue;
+        }
+        if finding.consequence_of.is_some() {
+            document.subitem(format!("also: {}", finding.title));
+        } else {
+            write_finding(document, app, finding);
+        }
+    }
+}
+
+fn write_finding(document: &mut Markdown, app: &App, finding: &Finding) {
+    let report = finding.report();
+    let since = match report.first_seen {
+        Some(at) => format!(", since {}", time(app, at)),
+        None => String::new(),
+    };
+    let title = format!("{} ({}{since})", finding.title, finding.id());
+    document.item(Markup::bold(&finding.severity.to_string()).then(": ", title));
+    for line in report
+        .accepted
+        .iter()
+        .chain(&report.evidence)
+        .chain(&report.causes)
+    {
+        document.subitem(line);
+    }
+    if let Some(command) = finding.command() {
+        document.subitem(format!(
+            "next: {}",
+            app.model.aim.bare(Rmqtop::run(command))
+        ));
+    }
+}
+
+fn write_state(document: &mut Markdown, app: &App, now: Moment) {
+    let model = &app.model;
+    let totals = model.figures(now);
+    document.section("State");
+    document.item(model.capability(now).words());
+    for reach in model.reach(&Without::default(), now) {
+        document.item(reach.to_string());
+    }
+    let withheld = match totals.withheld() {
+        Some(withheld @ 1..) => format!(", {} delayed or held back", format::count(withheld)),
+        Some(0) | None => String::new(),
+    };
+    document.item(format!(
+        "messages: in {}, out {}, {} ready, {} unacknowledged{withheld}",
+        known(totals.publish_rate, format::rate),
+        known(totals.deliver_rate, format::rate),
+        known(model.waiting_messages(totals.ready), format::count),
+        known(totals.unacknowledged, format::count)
     ));
-    lines.join("\n") + "\n"
+    document.item(format!(
+        "queues: {}, connections: {}",
+        known(model.queue_count(now), format::count),
+        known(model.connection_count(now), format::count)
+    ));
+    write_nodes(document, app, now);
+    write_queues(document, app);
+}
+
+fn write_nodes(document: &mut Markdown, app: &App, now: Moment) {
+    let mut rows = Vec::new();
+    for node in app.model.nodes(now) {
+        rows.push([
+            node.name.to_string(),
+            words::node(&node).words,
+            known(
+                node.stats.and_then(|stats| stats.memory_used),
+                format::bytes,
+            ),
+            known(node.stats.and_then(|stats| stats.disk_free), format::bytes),
+        ]);
+    }
+    let headings = ["node", "state", "memory", "disk free"];
+    document.table_or(headings, rows, "No node is known.");
+}
+
+fn write_queues(document: &mut Markdown, app: &App) {
+    let mut rows = Vec::new();
+    for line in app.leading_queues().take(QUEUES) {
+        let figures = line.row.figures();
+        let ready = if line.row.is_stream() {
+            None
+        } else {
+            figures.ready
+        };
+        rows.push([
+            line.name(),
+            line.row.vhost.to_string(),
+            known(ready, format::count),
+            known(figures.unacknowledged, format::count),
+            known(figures.consumers, format::count),
+        ]);
+    }
+    let headings = ["queue", "vhost", "ready", "unacked", "consumers"];
+    document.table_or(headings, rows, "No queue is listed.");
+}
+
+fn write_runs<'a>(
+    document: &mut Markdown,
+    app: &App,
+    runs: impl Iterator<Item = &'a RunRecord>,
+    now: Moment,
+) {
+    let mut rows = Vec::new();
+    for run in runs {
+        let is_current = run.started >= now.earlier(DAY).wall || run.closed().is_none();
+        if run.plan.cluster != app.setup.cluster || !is_current {
+            continue;
+        }
+        let action = &run.plan.action;
+        let runbook = match action.acts_on().named() {
+            Some((_, name)) => format!("{} {name}", action.runbook()),
+            None => action.runbook().to_string(),
+        };
+        let outcome = match &run.outcome {
+            Some(outcome) => words::run(outcome).words,
+            None if run.abandoned.is_some() => "abandoned".to_owned(),
+            None => "unfinished".to_owned(),
+        };
+        rows.push([
+            time(app, run.started),
+            runbook,
+            outcome,
+            run.who.clone(),
+            run.run.to_string(),
+        ]);
+    }
+    document.section("Runs");
+    let headings = ["started", "runbook", "outcome", "by", "id"];
+    document.table_or(
+        headings,
+        rows,
+        "None from this machine in the last 24 hours.",
+    );
+}
+
+fn write_timeline(document: &mut Markdown, app: &App) {
+    let entries = app.changes.entries();
+    let changes = entries.filter(|entry| !matches!(entry.what, Event::Run { .. }));
+    let mut rows = Vec::new();
+    for change in changes.take(CHANGES) {
+        let cause = change.cause.clone().unwrap_or_default();
+        rows.push([time(app, change.at.wall), change.words(), cause]);
+    }
+    document.section("Timeline");
+    let if_empty = "Nothing has changed since the console was started.";
+    document.table_or(["time", "change", "cause"], rows, if_empty);
 }
 
 fn time(app: &App, at: Timestamp) -> String {
@@ -123,190 +273,6 @@ fn time(app: &App, at: Timestamp) -> String {
         .to_string()
 }
 
-fn table<const N: usize>(
-    headings: [&str; N],
-    rows: impl Iterator<Item = [String; N]>,
-    none: &str,
-) -> Vec<String> {
-    let line =
-        |cells: [String; N]| format!("| {} |", cells.map(|cell| markdown(&cell)).join(" | "));
-    let mut lines: Vec<String> = rows.map(line).collect();
-    if lines.is_empty() {
-        return vec![none.to_owned()];
-    }
-    lines.splice(
-        ..0,
-        [
-            line(headings.map(str::to_owned)),
-            format!("|{}", "---|".repeat(N)),
-        ],
-    );
-    lines
-}
-
-fn known(figure: Option<String>) -> String {
-    figure.unwrap_or_else(|| "not known".to_owned())
-}
-
-fn sections<'a>(
-    app: &App,
-    found: &[Finding],
-    runs: impl Iterator<Item = &'a RunRecord>,
-    now: Moment,
-) -> Vec<String> {
-    let taken = now.wall.to_zoned_datetime(app.setup.zone.clone());
-    let mut lines = vec![format!(
-        "# {}, {}",
-        markdown(&app.setup.cluster),
-        taken.strftime("%F %T %Z")
-    )];
-    lines.extend(["", "## Findings", ""].map(str::to_owned));
-    if found.iter().all(Finding::is_note) {
-        lines.extend([
-            coverage::growing_backlog(&app.model, now).map_or_else(
-                || format!("Nothing is wrong{}.", coverage::unseen(&app.model, now)),
-                |growing| format!("The queue {}.", markdown(&growing)),
-            ),
-            String::new(),
-        ]);
-    }
-    lines.extend(found.iter().flat_map(|it| finding(app, it)));
-    lines.pop_if(|line| line.is_empty());
-    lines.extend(["", "## State", ""].map(str::to_owned));
-    lines.extend(state(app, now));
-    let is_listed = |run: &&RunRecord| {
-        run.plan.cluster == app.setup.cluster
-            && (run.started >= now.earlier(DAY).wall || run.closed().is_none())
-    };
-    let rows = runs.filter(is_listed).map(|run| {
-        let action = &run.plan.action;
-        let target = action.acts_on().named().map(|(_, name)| format!(" {name}"));
-        let outcome = run.outcome.as_ref().map(|it| words::run(it).words);
-        [
-            time(app, run.started),
-            format!("{}{}", action.runbook(), target.unwrap_or_default()),
-            outcome.unwrap_or_else(|| {
-                if run.abandoned.is_some() {
-                    "abandoned"
-                } else {
-                    "unfinished"
-                }
-                .to_owned()
-            }),
-            run.who.clone(),
-            run.run.to_string(),
-        ]
-    });
-    lines.extend(["", "## Runs", ""].map(str::to_owned));
-    lines.extend(table(
-        ["started", "runbook", "outcome", "by", "id"],
-        rows,
-        "None from this machine in the last 24 hours.",
-    ));
-    lines
-}
-
-fn finding(app: &App, finding: &Finding) -> Vec<String> {
-    if finding.is_in_family {
-        return Vec::new();
-    }
-    let title = markdown(&finding.title);
-    if finding.consequence_of.is_some() {
-        return vec![format!("  - also: {title}")];
-    }
-    let report = finding.report();
-    let since = report
-        .first_seen
-        .map(|at| format!(", since {}", time(app, at)));
-    let head = format!(
-        "- **{}**: {title} ({}{})",
-        finding.severity,
-        finding.id(),
-        since.unwrap_or_default()
-    );
-    let command = finding
-        .command()
-        .map(|it| format!("next: {}", app.model.aim.bare(Rmqtop::run(it))));
-    let details = report
-        .accepted
-        .into_iter()
-        .chain(report.evidence)
-        .chain(report.causes)
-        .chain(command);
-    let details = details.map(|line| format!("  - {}", markdown(&line)));
-    std::iter::once(head).chain(details).collect()
-}
-
-fn state(app: &App, now: Moment) -> Vec<String> {
-    let (model, totals) = (&app.model, app.model.figures(now));
-    let (count, rate) = (
-        |it: Option<u64>| known(it.map(format::count)),
-        |it: Option<f64>| known(it.map(format::rate)),
-    );
-    let reach = model
-        .reach(&Without::default(), now)
-        .into_iter()
-        .map(|it| it.to_string());
-    let withheld = match totals.withheld() {
-        Some(withheld @ 1..) => format!(", {} delayed or held back", format::count(withheld)),
-        Some(0) | None => String::new(),
-    };
-    let facts = std::iter::once(model.capability(now).words())
-        .chain(reach)
-        .chain([
-            format!(
-                "messages: in {}, out {}, {} ready, {} unacknowledged{withheld}",
-                rate(totals.publish_rate),
-                rate(totals.deliver_rate),
-                count(model.waiting_messages(totals.ready)),
-                count(totals.unacknowledged)
-            ),
-            format!(
-                "queues: {}, connections: {}",
-                count(model.queue_count(now)),
-                count(model.connection_count(now))
-            ),
-        ]);
-    let mut lines: Vec<String> = facts.map(|fact| format!("- {}", markdown(&fact))).collect();
-    lines.push(String::new());
-    lines.extend(nodes(app, now));
-    let queues = app.leading_queues().take(QUEUES).map(|line| {
-        let row = &line.row;
-        let it = row.figures();
-        [
-            line.name(),
-            row.vhost.to_string(),
-            count(it.ready.filter(|_| !row.is_stream())),
-            count(it.unacknowledged),
-            count(it.consumers),
-        ]
-    });
-    lines.push(String::new());
-    lines.extend(table(
-        ["queue", "vhost", "ready", "unacked", "consumers"],
-        queues,
-        "No queue is listed.",
-    ));
-    lines
-}
-
-fn nodes(app: &App, now: Moment) -> Vec<String> {
-    let nodes = app.model.nodes(now).into_iter().map(|node| {
-        let bytes = |it: Option<u64>| known(it.map(format::bytes));
-        let (memory, disk) = (
-            node.stats.and_then(|it| it.memory_used),
-            node.stats.and_then(|it| it.disk_free),
-        );
-        [
-            node.name.to_string(),
-            words::node(&node).words,
-            bytes(memory),
-            bytes(disk),
-        ]
-    });
-    table(
-        ["node", "state", "memory", "disk free"],
-        nodes,
-        "No node is known.",
-    )
+fn known<T>(figure: Option<T>, format: fn(T) -> String) -> String {
+    figure.map_or_else(|| "not known".to_owned(), format)
 }

@@ -6,8 +6,8 @@ use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use rmqtop_forecast::TraceError;
 use rmqtop_forecast::routing::route_trace;
+use rmqtop_model::text::words::capitalised;
 use rmqtop_model::{VhostName, clock};
-use rmqtop_runbooks::documents::written;
 use rmqtop_runbooks::{Action, Answers, planner};
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ pub(crate) async fn run(options: &Options, args: &RouteArgs, out: &Out) -> anyho
             .flatten();
         out.line(&fields.collect::<Value>().to_string())?;
     } else {
-        out.line(&out.bold(written::sentence(&trace.headline())))?;
+        out.line(&out.bold(capitalised(&trace.headline())))?;
         for (line, notes) in trace.lines() {
             out.line(&format!("  {line}"))?;
             notes

@@ -11,6 +11,7 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use rmqtop_executor::engine::follow::follow_run;
 use rmqtop_executor::{ClusterLock, Ending, Listed, StateDir, journal};
+use rmqtop_model::Markdown;
 use rmqtop_model::RunId;
 use rmqtop_runbooks::documents::{export, run_report};
 use rmqtop_runbooks::{ProcedureRecord, RunOutcome, RunRecord};
@@ -110,12 +111,12 @@ fn print_one(
 ) -> anyhow::Result<()> {
     let aim = out.about(&record.plan.cluster).aim();
     let text = match format {
-        RunsFormat::Text => run_report::aimed_text(record, &aim),
+        RunsFormat::Text => run_report::text(record, &aim),
         RunsFormat::Json => serde_json::to_string_pretty(&One {
             schema: 1,
             run: record,
         })?,
-        RunsFormat::Markdown => run_report::aimed_markdown(record, &aim),
+        RunsFormat::Markdown => run_report::markdown(record, &aim),
         RunsFormat::Sh => script(options, record)?,
         RunsFormat::Svg => match record.chart() {
             Some(chart) => chart,
@@ -218,12 +219,10 @@ fn print_rows<R: Serialize>(
             }
         }
         RunsFormat::Markdown => {
-            out.line("| run | started | cluster | action | by | outcome |")?;
-            out.line("|---|---|---|---|---|---|")?;
-            for row in rows {
-                let cells = cells(row).map(|cell| cell.trim().replace('|', "\\|"));
-                out.line(&format!("| {} |", cells.join(" | ")))?;
-            }
+            let mut document = Markdown::default();
+            let headings = ["run", "started", "cluster", "action", "by", "outcome"];
+            document.table(headings, rows.iter().map(cells));
+            out.line(document.into_text().trim_end())?;
         }
     }
     Ok(())

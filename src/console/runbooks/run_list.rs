@@ -184,11 +184,6 @@ pub(crate) fn words(id: &RunId, run: &Result<Run, String>) -> String {
 }
 
 impl App {
-    /// The current run of this session.
-    pub fn live_run(&self) -> Option<&Run> {
-        self.runs.own()
-    }
-
     /// The current run on this cluster, of this session or of another process on this machine.
     pub fn under_way(&self) -> Option<&Run> {
         self.runs.under_way(&self.setup.cluster)

@@ -76,7 +76,8 @@ impl Rgb {
     }
 
     /// CIE lightness, 0 to 100.
-    pub fn lightness(self) -> f64 {
+    #[cfg(test)]
+    pub(super) fn lightness(self) -> f64 {
         let y = self.luminance();
         if y <= 0.008_856 {
             y * 903.3

@@ -40,7 +40,7 @@ pub struct QueueRow {
     figures: Option<Arc<Counts>>,
 }
 
-/// The released metrics, and the later ones.
+/// A queue's metrics, as a recording stores them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 struct Counts {
     #[serde(flatten)]

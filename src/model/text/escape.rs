@@ -50,7 +50,7 @@ pub fn csv(text: &str) -> String {
 }
 
 /// Text for a heading, paragraph, list item or table cell.
-pub fn markdown(text: &str) -> String {
+pub(super) fn markdown(text: &str) -> String {
     let shown = Shown::new(text.trim());
     let mut safe = String::with_capacity(text.len());
     for c in shown.as_str().chars() {
@@ -77,7 +77,7 @@ fn backticks(code: &str, least: usize) -> String {
 }
 
 /// One line as Markdown code.
-pub fn code_span(code: &str) -> String {
+pub(super) fn code_span(code: &str) -> String {
     let (ticks, gap) = (
         backticks(code, 1),
         if code.contains('`') || code.is_empty() {
@@ -90,7 +90,7 @@ pub fn code_span(code: &str) -> String {
 }
 
 /// A shell command as a Markdown block.
-pub fn code_block(code: &str) -> String {
+pub(super) fn code_block(code: &str) -> String {
     let fence = backticks(code, 3);
     format!("{fence}sh\n{}\n{fence}", terminal(code))
 }

@@ -51,3 +51,10 @@ pub fn nearest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Opt
     });
     near.min().map(|(_, name)| name)
 }
+
+/// Capitalises the first letter, for a sentence that stands alone.
+pub fn capitalised(words: &str) -> String {
+    let mut letters = words.chars();
+    let first = letters.next().into_iter().flat_map(char::to_uppercase);
+    first.chain(letters).collect()
+}

@@ -1,14 +1,12 @@
-//! Owns the export formats of a plan or a refusal: text, JSON, Markdown, and a shell script that a
-//! person could run without rmqtop. No I/O; the caller writes.
+//! A plan or a refusal as text, JSON, Markdown, or a shell script that a person could run without rmqtop.
 
 use super::written::Written;
 use crate::advice::refusal::Refusal;
 use crate::plan::{Plan, Preflight, Step, Verdict};
 use rmqtop_commands::shell::argv::quoted;
 use rmqtop_commands::{Argv, Change, Rights};
-use rmqtop_model::text::escape::{code_block, code_span, markdown as escaped};
 use rmqtop_model::text::words::some;
-use rmqtop_model::{Aim, HostName, Inventory};
+use rmqtop_model::{Aim, HostName, Inventory, Markdown, Markup};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -163,63 +161,51 @@ pub fn refusal_text(refusal: &Refusal) -> String {
 
 /// The plan as Markdown.
 pub fn plan_markdown(plan: &Plan) -> String {
-    let mut text = Written::default();
-    text.line(format_args!(
-        "# Plan: {} on {}",
-        escaped(&plan.action.to_string()),
-        escaped(&plan.cluster)
-    ));
-    text.blank();
-    checks_markdown(&mut text, &plan.preflight);
-    text.line(if plan.is_advice() {
-        "## What to do"
+    let mut document = Markdown::new(format!("Plan: {} on {}", plan.action, plan.cluster));
+    checks_markdown(&mut document, &plan.preflight);
+    document.section(if plan.is_advice() {
+        "What to do"
     } else {
-        "## What it does to clients"
+        "What it does to clients"
     });
-    text.blank();
     if plan.blast_radius.is_empty() {
-        text.line("Nothing.");
+        document.paragraph("Nothing.");
     }
-    text.each("- ", plan.blast_radius.iter().map(|line| escaped(line)));
-    text.blank();
-    text.line("## Steps");
-    text.blank();
+    document.items(&plan.blast_radius);
+    document.section("Steps");
     for (number, step) in (1..).zip(&plan.steps) {
-        let (title, limit) = (escaped(&step.title), step.deadline.as_secs());
-        text.line(format_args!("{number}. **{title}**, within {limit} s"));
+        let limit = format!("within {} s", step.deadline.as_secs());
+        document.numbered_item(number, Markup::bold(&step.title).then(", ", limit));
         if let Some(argv) = step.argv() {
-            let (place, command) = (step.place(), argv.to_string());
+            let place = Markup::from(format!("{}:", step.place()));
+            let command = argv.to_string();
             if command.contains('\n') {
-                text.line(format_args!("   - {place}:"));
-                text.each("     ", code_block(&command).lines());
+                document.subitem(place);
+                document.item_code(&command);
             } else {
-                text.line(format_args!("   - {place}: {}", code_span(&command)));
+                document.subitem(place.then(" ", Markup::code(&command)));
             }
         }
-        text.each("   - ", conditions(step).map(|line| escaped(&line)));
+        for condition in conditions(step) {
+            document.subitem(condition);
+        }
     }
-    text.blank();
-    text.line("## What it is based on");
-    text.blank();
-    text.each("- ", plan.basis.iter().map(|line| escaped(line)));
-    text.blank();
-    text.line(format_args!("Fingerprint `{}`.", plan.fingerprint));
-    text.into_text()
+    document.section("What it is based on");
+    document.items(&plan.basis);
+    let fingerprint = Markup::from("Fingerprint").then(" ", Markup::code(&plan.fingerprint));
+    document.paragraph(fingerprint.then(".", ""));
+    document.into_text()
 }
 
 /// The refusal as Markdown.
 pub fn refusal_markdown(refusal: &Refusal) -> String {
-    let mut text = Written::default();
-    text.line(format_args!("# Refused: {}", escaped(&refusal.action)));
-    text.blank();
-    text.line(format_args!("{}.", escaped(&refusal.reason)));
-    text.blank();
+    let mut document = Markdown::new(format!("Refused: {}", refusal.action));
+    document.paragraph(format!("{}.", refusal.reason));
     if let Some(instead) = refusal.advice() {
-        text.line(format_args!("Instead: {}.", escaped(instead)));
-        text.blank();
+        document.paragraph(format!("Instead: {instead}."));
     }
-    checks_markdown(&mut text, &refusal.preflight);
-    text.into_text()
+    checks_markdown(&mut document, &refusal.preflight);
+    document.into_text()
 }
 
 /// The plan as a script for `sh`. The commands are those that rmqtop would run; the checks are
@@ -341,17 +327,17 @@ fn checks_text(text: &mut Written, checks: &[Preflight]) {
     }
 }
 
-fn checks_markdown(text: &mut Written, checks: &[Preflight]) {
-    text.line("## Checks");
-    text.blank();
-    text.line("| check | verdict | required | found |");
-    text.line("|---|---|---|---|");
-    for check in checks {
-        let (id, title, verdict) = (&check.id, escaped(&check.title), word(check.verdict));
-        let evidence = escaped(&check.evidence.join("; "));
-        text.line(format_args!("| {id} | {verdict} | {title} | {evidence} |"));
-    }
-    text.blank();
+fn checks_markdown(document: &mut Markdown, checks: &[Preflight]) {
+    let rows = checks.iter().map(|check| {
+        [
+            check.id.clone(),
+            word(check.verdict).to_owned(),
+            check.title.clone(),
+            check.evidence.join("; "),
+        ]
+    });
+    document.section("Checks");
+    document.table(["check", "verdict", "required", "found"], rows);
 }
 
 /// The verdict as a word, so that it never depends on colour alone.

@@ -1,13 +1,11 @@
-//! Owns a run as a report: as text, and as Markdown that reads like an incident report. No I/O; the
-//! caller writes.
+//! A run as a report: as text, and as Markdown that reads like an incident report.
 
 use super::export;
-use crate::plan::{Plan, Verdict};
+use crate::plan::Plan;
 use crate::record::event::{RunOutcome, StepOutcome};
 use crate::record::run::{RunRecord, StepRecord, StepState};
-use rmqtop_model::Aim;
-use rmqtop_model::text::escape::{code_block, code_span, markdown as escaped};
-use std::fmt::Write;
+use rmqtop_model::text::words::capitalised;
+use rmqtop_model::{Aim, Markdown, Markup};
 use std::time::Duration;
 
 /// The state of a run in one word, for a list, and whether it can be resumed.
@@ -45,26 +43,18 @@ fn end_of(record: &RunRecord) -> String {
                 seconds(record.elapsed)
             )
         }
-        Some(outcome) => sentence(&record.standing().map_or_else(
-            || outcome.to_string(),
-            |[done, left]| format!("{}: {done}; {left}", outcome.parts().0),
-        )),
+        Some(outcome) => {
+            let words = match record.standing() {
+                Some([done, left]) => format!("{}: {done}; {left}.", outcome.parts().0),
+                None => format!("{outcome}."),
+            };
+            capitalised(&words)
+        }
     }
 }
 
-fn sentence(words: &str) -> String {
-    let mut chars = words.chars();
-    let first = chars.next().map(|c| c.to_ascii_uppercase());
-    first.into_iter().chain(chars).chain(['.']).collect()
-}
-
-/// The run as plain text.
-pub fn text(record: &RunRecord) -> String {
-    aimed_text(record, &Aim::default())
-}
-
-/// Like `text`, with commands that name their cluster.
-pub fn aimed_text(record: &RunRecord, aim: &Aim) -> String {
+/// The run as plain text. Its commands name their cluster by `aim`.
+pub fn text(record: &RunRecord, aim: &Aim) -> String {
     let mut lines = vec![
         format!(
             "{}  {} on {}",
@@ -105,82 +95,60 @@ pub fn aimed_text(record: &RunRecord, aim: &Aim) -> String {
     lines.join("\n")
 }
 
-/// The run as Markdown.
-pub fn markdown(record: &RunRecord) -> String {
-    aimed_markdown(record, &Aim::default())
+/// The run as Markdown. Its commands name their cluster by `aim`.
+pub fn markdown(record: &RunRecord, aim: &Aim) -> String {
+    let plan = &record.plan;
+    let mut document = Markdown::new(format!("{} on {}", plan.action, plan.cluster));
+    document.paragraph(conclusion(record));
+    document.table(["", ""], facts(record));
+    before_the_run(&mut document, plan);
+    if plan.drill.is_some() {
+        what_clients_noticed(&mut document, record);
+    }
+    document.section("What was done");
+    for (number, step) in (1..).zip(&record.steps) {
+        let result = format!("{}{}: {}", step.host, when(record, step), state_words(step));
+        document.numbered_item(number, Markup::bold(&step.title).then(" on ", result));
+        if let Some(command) = &step.command {
+            document.item_code(&aim.step_command(command));
+        }
+        if let Some(end) = &step.command_end {
+            document.subitem(format!("the command: {end}"));
+        }
+        for line in &step.output {
+            document.subitem(Markup::from("it printed").then(": ", Markup::code(line.as_str())));
+        }
+    }
+    document.into_text()
 }
 
-/// Like `markdown`, with commands that name their cluster.
-pub fn aimed_markdown(record: &RunRecord, aim: &Aim) -> String {
-    let plan = &record.plan;
-    let mut out = format!(
-        "# {} on {}\n\n{}\n\n",
-        escaped(&plan.action.to_string()),
-        escaped(&plan.cluster),
-        escaped(&conclusion(record))
-    );
+/// Who ran it and when, each fact with its label.
+fn facts(record: &RunRecord) -> Vec<[String; 2]> {
+    const TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
     let mut facts = vec![
         ("Run", record.run.to_string()),
         ("By", record.who.clone()),
-        (
-            "Started",
-            record.started.strftime("%Y-%m-%d %H:%M:%S UTC").to_string(),
-        ),
+        ("Started", record.started.strftime(TIME).to_string()),
     ];
-    facts.extend(record.resumed.iter().map(|signature| {
-        let at = signature.at.strftime("%Y-%m-%d %H:%M:%S UTC");
-        ("Resumed", format!("by {} at {at}", signature.who))
-    }));
+    for signature in &record.resumed {
+        let at = signature.at.strftime(TIME);
+        facts.push(("Resumed", format!("by {} at {at}", signature.who)));
+    }
     facts.push(("Took", seconds(record.elapsed)));
     facts.extend(copies(record));
-    out.push_str("| | |\n|---|---|\n");
-    for (name, value) in facts {
-        // Writing to a string cannot fail.
-        writeln!(out, "| {name} | {} |", escaped(&value)).ok();
-    }
-    out.push_str(&before(plan));
-    out.push_str(&noticed(record));
-    out.push_str("\n## What was done\n\n");
-    for (index, step) in record.steps.iter().enumerate() {
-        let at = when(record, step);
-        writeln!(
-            out,
-            "{}. **{}** on {}{at}: {}",
-            index + 1,
-            escaped(&step.title),
-            step.host,
-            escaped(&state_words(step))
-        )
-        .ok();
-        if let Some(command) = &step.command {
-            let command = code_block(&aim.step_command(command)).replace('\n', "\n   ");
-            writeln!(out, "\n   {command}\n").ok();
-        }
-        if let Some(end) = &step.command_end {
-            writeln!(out, "   - the command: {}", escaped(end)).ok();
-        }
-        for line in &step.output {
-            writeln!(out, "   - it printed: {}", code_span(line.as_str())).ok();
-        }
-    }
-    out
+    let rows = facts.into_iter();
+    rows.map(|(label, value)| [label.to_owned(), value])
+        .collect()
 }
 
-/// What clients noticed in a drill.
-fn noticed(record: &RunRecord) -> String {
-    if record.plan.drill.is_none() {
-        return String::new();
-    }
-    let mut out = String::from("\n## What clients noticed\n\n");
-    for line in record.measured() {
-        writeln!(out, "- {}", escaped(&line)).ok();
-    }
-    out.push_str("\n| after | |\n|---|---|\n");
+fn what_clients_noticed(document: &mut Markdown, record: &RunRecord) {
+    document.section("What clients noticed");
+    document.items(record.measured());
+    let mut rows = Vec::new();
     for (at, noticed) in record.changes() {
-        let noticed = escaped(&noticed.to_string());
-        writeln!(out, "| {:.2} s | {noticed} |", at.as_secs_f64()).ok();
+        rows.push([format!("{:.2} s", at.as_secs_f64()), noticed.to_string()]);
     }
-    out
+    document.table(["after", ""], rows);
 }
 
 /// When a step began, by the wall clock, and how long it took.
@@ -203,28 +171,20 @@ fn copies(record: &RunRecord) -> impl Iterator<Item = (&'static str, String)> {
     paths.map(|path| ("Previous definitions", path.display().to_string()))
 }
 
-/// The state before the first step.
-fn before(plan: &Plan) -> String {
-    let mut out = String::from("\n## Before the run\n\n");
+fn before_the_run(document: &mut Markdown, plan: &Plan) {
+    document.section("Before the run");
     if plan.blast_radius.is_empty() {
-        out.push_str("Nothing was expected to be lost or unavailable.\n");
+        document.paragraph("Nothing was expected to be lost or unavailable.");
     }
-    for line in &plan.blast_radius {
-        writeln!(out, "- {}", escaped(line)).ok();
-    }
-    out.push_str("\n| check | | found |\n|---|---|---|\n");
-    for check in &plan.preflight {
-        writeln!(
-            out,
-            "| {} {} | {} | {} |",
-            check.id,
-            escaped(&check.title),
-            verdict_word(check.verdict),
-            escaped(&check.evidence.join("; "))
-        )
-        .ok();
-    }
-    out
+    document.items(&plan.blast_radius);
+    let rows = plan.preflight.iter().map(|check| {
+        [
+            format!("{} {}", check.id, check.title),
+            export::word(check.verdict).to_owned(),
+            check.evidence.join("; "),
+        ]
+    });
+    document.table(["check", "", "found"], rows);
 }
 
 fn details(step: &StepRecord, aim: &Aim) -> Vec<String> {
@@ -256,10 +216,6 @@ fn state_words(step: &StepRecord) -> String {
             _ => result.to_string(),
         },
     }
-}
-
-fn verdict_word(verdict: Verdict) -> &'static str {
-    export::word(verdict)
 }
 
 fn seconds(duration: Duration) -> String {

@@ -1,5 +1,4 @@
-//! Owns text that is built line by line, for the text output of plans and runs. Knows nothing about
-//! them.
+//! Builds plain text and shell scripts line by line.
 
 use std::fmt::{Display, Write};
 
@@ -33,11 +32,4 @@ impl Written {
     pub(crate) fn into_text(self) -> String {
         self.0
     }
-}
-
-/// Capitalises the first letter, for a sentence that stands alone.
-pub fn sentence(words: &str) -> String {
-    let mut letters = words.chars();
-    let first = letters.next().into_iter().flat_map(char::to_uppercase);
-    first.chain(letters).collect()
 }

@@ -11,7 +11,7 @@ pub use comparison::PolicyCensus;
 pub(crate) use comparison::{Layer, alarms_kept};
 
 use crate::arguments::consent::{self, ACCEPT_LOSS, Consent};
-use crate::catalog::vhost::definitions_restore::at_boot::{self, Foreseen};
+use crate::catalog::at_boot::{self, Foreseen};
 use crate::conditions::startability::{Transition, transitions};
 use crate::prelude::*;
 use rmqtop_model::definitions::digest;

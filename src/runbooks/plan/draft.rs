@@ -1,5 +1,5 @@
-//! A plan while planners and the engine work on it, and the proposal that an operator then gets. The released `Plan`
-//! has room for sentences only, so its typed effects travel beside it.
+//! A plan while planners and the engine work on it, and the proposal that an operator then gets. A `Plan` is what the
+//! journal stores, and has its effects as sentences; their typed form travels beside it.
 
 use super::{Drill, Plan, harm};
 use crate::action::Action;

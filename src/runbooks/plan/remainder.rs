@@ -1,8 +1,7 @@
 //! Judges the remaining steps of an interrupted run on today's cluster. No planner knows a half-changed cluster, so
 //! their effects follow from the steps themselves. Used by `engine::resuming`.
 
-use crate::catalog::keep_streams;
-use crate::catalog::node::join::destroyed as joining_effect;
+use crate::catalog::{joining_effect, keep_streams};
 use crate::conditions::startability::{Transition, transitions};
 use crate::effects::blast;
 use crate::effects::forecast::Forecast;

@@ -1,9 +1,9 @@
 //! The sections that `report --since` adds: what happened, with its evidence, and the questions that only people can answer.
 
-use super::{table, time};
+use super::time;
 use rmqtop_console::App;
 use rmqtop_history::{Chronicle, Incident};
-use rmqtop_model::text::escape::{code_block, markdown};
+use rmqtop_model::Markdown;
 
 /// How many log entries stand below an incident.
 const QUOTED: usize = 12;
@@ -14,93 +14,69 @@ const QUESTIONS: [&str; 4] = [
     "What will keep it from happening again, and who does that?",
 ];
 
-pub(super) fn sections(app: &App, chronicle: &Chronicle) -> Vec<String> {
+pub(super) fn write(document: &mut Markdown, app: &App, chronicle: &Chronicle) {
     let Chronicle {
         window,
         incidents,
         coverage,
         ..
     } = chronicle;
-    let mut lines = vec![format!(
-        "\n## What happened\n\nA draft of a post-mortem, from {} to {}.\n",
+    document.section("What happened");
+    document.paragraph(format!(
+        "A draft of a post-mortem, from {} to {}.",
         time(app, window.since),
         time(app, window.until)
-    )];
-    let rows = incidents.iter().map(|incident| {
-        [
+    ));
+    let mut rows = Vec::new();
+    for incident in incidents {
+        rows.push([
             time(app, incident.start),
             incident.length(),
             incident.title.clone(),
-            incident
-                .cause
-                .clone()
-                .unwrap_or_else(|| "not logged".to_owned()),
-        ]
-    });
-    lines.extend(table(
-        ["start", "length", "incident", "cause"],
-        rows,
-        "The sources below show no incident.",
+            incident.cause.as_deref().unwrap_or("not logged").to_owned(),
+        ]);
+    }
+    let headings = ["start", "length", "incident", "cause"];
+    document.table_or(headings, rows, "The sources below show no incident.");
+    for incident in incidents {
+        if !incident.is_routine() {
+            write_incident(document, app, incident);
+        }
+    }
+
+    document.section("Sources");
+    document.item(format!(
+        "read: {}",
+        coverage.describe(window.since, &app.setup.zone)
     ));
-    lines.extend(
-        incidents
-            .iter()
-            .filter(|incident| !incident.is_routine())
-            .flat_map(|incident| details(app, incident)),
-    );
-    lines.push(format!(
-        "\n## Sources\n\n- read: {}",
-        markdown(&coverage.describe(window.since, &app.setup.zone))
-    ));
-    lines.extend(
-        coverage
-            .missing
-            .iter()
-            .map(|gap| format!("- not read: {}", markdown(gap))),
-    );
-    lines.extend(
-        coverage
-            .clocks
-            .iter()
-            .map(|clock| format!("- {}", markdown(clock))),
-    );
-    lines.push("\n## To fill in\n".to_owned());
-    lines.extend(QUESTIONS.map(|question| format!("- [ ] {question}")));
-    lines
+    for gap in &coverage.missing {
+        document.item(format!("not read: {gap}"));
+    }
+    document.items(&coverage.clocks);
+
+    document.section("To fill in");
+    for question in QUESTIONS {
+        document.task(question);
+    }
 }
 
-fn details(app: &App, incident: &Incident) -> Vec<String> {
-    let mut lines = vec![format!(
-        "\n### {}: {}\n",
-        time(app, incident.start),
-        markdown(&incident.title)
-    )];
-    lines.extend(
-        incident
-            .clients
-            .iter()
-            .map(|effect| format!("- clients: {}", markdown(effect))),
-    );
-    lines.extend(
-        incident
-            .consequences
-            .iter()
-            .map(|effect| format!("- then: {}", markdown(effect))),
-    );
-    let entries: Vec<String> = incident
-        .evidence
-        .iter()
-        .take(QUOTED)
-        .map(|record| {
-            format!(
-                "{} {} {}: {}",
-                time(app, record.at),
-                record.host,
-                record.origin,
-                record.text
-            )
-        })
-        .collect();
-    lines.extend((!entries.is_empty()).then(|| format!("\n{}", code_block(&entries.join("\n")))));
-    lines
+fn write_incident(document: &mut Markdown, app: &App, incident: &Incident) {
+    document.subsection(format!("{}: {}", time(app, incident.start), incident.title));
+    for effect in &incident.clients {
+        document.item(format!("clients: {effect}"));
+    }
+    for effect in &incident.consequences {
+        document.item(format!("then: {effect}"));
+    }
+    let mut entries = Vec::new();
+    for record in incident.evidence.iter().take(QUOTED) {
+        let at = time(app, record.at);
+        entries.push(format!(
+            "{at} {} {}: {}",
+            record.host, record.origin, record.text
+        ));
+    }
+    if !entries.is_empty() {
+        document.code(&entries.join("\n"));
+    }
 }

@@ -69,7 +69,7 @@ fn an_action_is_surveyed_shown_confirmed_and_only_then_run() {
         typed: vec!["rabbit@rabbit-node3".to_owned()],
     };
     assert_eq!(*confirmation, expected);
-    assert!(stage.app.live_run().is_some());
+    assert!(stage.app.runs.own().is_some());
 }
 
 #[test]

@@ -190,7 +190,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
         panic!("{effects:?}");
     };
     assert_eq!(**sent, record);
-    assert!(stage.app.live_run().is_some());
+    assert!(stage.app.runs.own().is_some());
     stage.update(Msg::Runs(RunNews::Ended {
         run: record.run,
         outcome: RunOutcome::Refused {

@@ -2,6 +2,7 @@
 //! the cluster changes; the journal fails. The reported events must match the journal.
 
 use rmqtop_executor::journal;
+use rmqtop_model::Aim;
 use rmqtop_model::{RunId, SourceKind};
 use rmqtop_runbooks::documents::run_report;
 use rmqtop_runbooks::{RunEventKind, RunOutcome, RunRecord, StepState};
@@ -43,8 +44,11 @@ async fn all_goes_well() {
     let mut record = ran.record();
     record.run = RunId("20261122-140231-7f3a".to_owned());
     record.started = "2026-11-22T14:02:31Z".parse().unwrap();
-    insta::assert_snapshot!("report_text", run_report::text(&record));
-    insta::assert_snapshot!("report_markdown", run_report::markdown(&record));
+    insta::assert_snapshot!("report_text", run_report::text(&record, &Aim::default()));
+    insta::assert_snapshot!(
+        "report_markdown",
+        run_report::markdown(&record, &Aim::default())
+    );
     let waiting = ran.events.iter().filter_map(|event| match &event.what {
         RunEventKind::Waiting { step, words } => Some(format!("{step}: {words}")),
         _ => None,

@@ -3,6 +3,7 @@
 //! twice.
 
 use rmqtop_executor::{Audit, Durability, Journal, JournalError, StateDir, Tail, journal};
+use rmqtop_model::Aim;
 use rmqtop_model::{NodeType, RunId, SourceKind, ViewScope};
 use rmqtop_runbooks::documents::run_report;
 use rmqtop_runbooks::record::resume::{foreign, left, needs};
@@ -293,9 +294,9 @@ async fn a_failed_run_is_resumed(#[case] fault: Act) {
     assert_eq!(verbs(&resumed.world.sent), ["start_app"]);
     assert_grown(&ran.state, &ran.id, &bytes, &resumed);
     let record = journal::record(&ran.state, &ran.id).unwrap();
-    let text = run_report::text(&record);
+    let text = run_report::text(&record, &Aim::default());
     assert!(text.contains("resumed by ops@desk at "), "{text}");
-    assert!(run_report::markdown(&record).contains("| Resumed | by ops@desk at "));
+    assert!(run_report::markdown(&record, &Aim::default()).contains("| Resumed | by ops@desk at "));
 }
 
 #[tokio::test(start_paused = true)]
@@ -335,7 +336,7 @@ async fn closed_runs_stay_closed() {
     assert!(record.is_finished());
     assert_eq!(record.closed().as_deref(), Some("eve@desk closed it"));
     assert_eq!(run_report::state_word(&record), "abandoned");
-    assert!(run_report::text(&record).contains("eve@desk closed it at "));
+    assert!(run_report::text(&record, &Aim::default()).contains("eve@desk closed it at "));
 }
 
 /// Another cluster behind the same name, or one whose members changed.

@@ -1,6 +1,7 @@
 //! Each escaper's output is read back by a parser that is not ours.
 
 use super::*;
+use crate::text::markdown::{Markdown, Markup};
 use proptest::prelude::*;
 use pulldown_cmark::{Event, Options, Parser};
 
@@ -50,6 +51,23 @@ proptest! {
         }
         prop_assert_eq!(rendered(&code_span(text.trim())), (shown, 2));
         prop_assert_eq!(rendered(&code_block(&text)), (format!("{}\n", terminal(&text)), 2));
+    }
+
+    #[test]
+    fn text_adds_no_element_to_a_document(text in HOSTILE) {
+        prop_assume!(!text.trim().is_empty());
+        let elements = |text: &str| {
+            let mut document = Markdown::new(text);
+            document.section(text);
+            document.paragraph(text);
+            document.numbered_item(1, text);
+            document.item_code(text);
+            document.subitem(Markup::code(text.trim()).then(": ", text));
+            document.table(["", "name"], [[text.to_owned(), text.to_owned()]]);
+            document.item(text);
+            rendered(&document.into_text()).1
+        };
+        prop_assert_eq!(elements(&text), elements("orders"));
     }
 
     #[test]

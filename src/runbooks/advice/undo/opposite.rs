@@ -2,7 +2,7 @@
 //! unfinished one left out.
 
 use crate::action::{Runbook, ServiceOrder};
-use crate::catalog::node::replication::restore as restore_replicas;
+use crate::catalog::restore_replicas;
 use crate::conditions::contained;
 use crate::prelude::*;
 use crate::steps::rotation::{self, BalancerCommand, Seen};

@@ -5,11 +5,10 @@ use super::{
 };
 use jiff::Timestamp;
 use rmqtop_model::procedure::filled;
-use rmqtop_model::text::escape::{code_block, code_span, markdown};
 use rmqtop_model::text::secrets::mask;
 use rmqtop_model::text::shown_lines;
 use rmqtop_model::text::words::count;
-use rmqtop_model::{Shown, Task};
+use rmqtop_model::{Markdown, Markup, Shown, Task};
 use std::fmt::Write;
 
 /// Said wherever a command is about to run.
@@ -214,50 +213,44 @@ impl ProcedureRecord {
 
     /// For a ticket. An outline has no run yet.
     pub fn markdown(&self) -> String {
-        let plain = |text: &str| markdown(Shown::new(text).as_str());
-        let block = |text: &str| {
-            let lines: Vec<String> = shown_lines(&mask(text))
-                .iter()
-                .map(Shown::to_string)
-                .collect();
-            code_block(&lines.join("\n")).trim_end().to_owned()
-        };
-        let mut facts = vec![
-            format!("- Cluster: {}", plain(&self.source.cluster)),
-            format!("- File: {}", plain(&self.source.file.to_string_lossy())),
-        ];
+        let mut document = Markdown::new(&self.procedure.title);
+        document.item(format!("Cluster: {}", self.source.cluster));
+        document.item(format!("File: {}", self.source.file.display()));
         let has_begun = self.attempts.iter().any(|attempts| !attempts.is_empty());
         if has_begun {
-            let (run, started) = (&self.run, time(self.started));
-            facts.push(format!("- Run: {run}, by {}, {started}", plain(&self.who)));
-            facts.push(format!("- Outcome: {}", self.standing()));
+            let started = time(self.started);
+            document.item(format!("Run: {}, by {}, {started}", self.run, self.who));
+            document.item(format!("Outcome: {}", self.standing()));
         }
-        let values = self.source.values.iter();
-        facts
-            .extend(values.map(|(name, value)| format!("- {}: {}", code_span(name), plain(value))));
-        let mut parts = vec![
-            format!("# {}", plain(&self.procedure.title)),
-            facts.join("\n"),
-        ];
+        for (name, value) in &self.source.values {
+            document.item(Markup::code(name).then(": ", value));
+        }
         for (index, step, task) in self.steps() {
-            let title = step
-                .title
-                .as_ref()
-                .map(|title| filled(title, &self.source.values));
-            let title = title.map_or_else(String::new, |title| format!(": {}", plain(&title)));
-            parts.push(format!("## Step {}{title}", index + 1));
-            parts.push(block(&task.text()));
+            let number = index + 1;
+            document.section(match &step.title {
+                Some(title) => format!("Step {number}: {}", filled(title, &self.source.values)),
+                None => format!("Step {number}"),
+            });
+            document.code(&without_secrets(&task.text()));
             for (words, attempt) in self.history(index) {
-                parts.push(plain(&words));
-                parts.extend(
-                    (!attempt.output.is_empty()).then(|| block(&attempt.output.join("\n"))),
-                );
+                document.paragraph(words);
+                if !attempt.output.is_empty() {
+                    document.code(&without_secrets(&attempt.output.join("\n")));
+                }
             }
             if has_begun && self.last_attempt(index).is_none() {
-                parts.push("Not reached.".to_owned());
+                document.paragraph("Not reached.");
             }
         }
-        parts.extend(["## The file".to_owned(), block(&self.source.text)]);
-        parts.join("\n\n")
+        document.section("The file");
+        document.code(&without_secrets(&self.source.text));
+        document.into_text()
     }
+}
+
+/// A command, its output or the procedure's file, fit for a ticket.
+fn without_secrets(text: &str) -> String {
+    let lines = shown_lines(&mask(text));
+    let lines: Vec<&str> = lines.iter().map(Shown::as_str).collect();
+    lines.join("\n")
 }

@@ -6,11 +6,11 @@ use super::{balancers_use, give_up, id, surviving_queues_well};
 use crate::arguments::consent::{self, Consent};
 use crate::arguments::fence::Fence;
 use crate::conditions::judge::{disk, survival};
-use crate::documents::written::sentence;
 use crate::effects::effect::Weight;
 use crate::prelude::*;
 use crate::steps::rotation;
 use rmqtop_model::text::format::bytes;
+use rmqtop_model::text::words::capitalised;
 use rmqtop_model::{Feature, Stamp, Stranded};
 
 const COPY_DEADLINE: Duration = Duration::from_mins(30);
@@ -140,7 +140,7 @@ impl Rescue {
             no_copy.map(|names| Effect::loss(format!("no survivor has a copy of {names}"))),
         );
         rotation::give_up(by.into(), lost, &mut steps, &mut blast);
-        let mut closing = Vec::from_iter(fate.map(|it| sentence(&it) + "."));
+        let mut closing = Vec::from_iter(fate.map(|it| capitalised(&it) + "."));
         closing.extend(lost.iter().map(|node| {
             format!(
                 "If its host returns: {}. If not, remove it from your configuration.",
