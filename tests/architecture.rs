@@ -33,7 +33,7 @@ const IO_AND_CLOCK: [&str; 6] = [
 const FORBIDDEN: [(&str, &[&str]); 14] = [
     ("model", &["scripts::change"]),
     ("commands", &["Model"]),
-    ("runbooks/templates", &["rmqtop_model", "rmqtop_commands"]),
+    ("runbooks/templates", &["Model", "rmqtop_commands"]),
     ("runbooks/guard", &["Model"]),
     ("diagnosis/findings", &["input::", "Plan"]),
     ("diagnosis/rules", &["input::", "Plan"]),

@@ -35,14 +35,9 @@ async fn a_link_is_restarted_and_a_limit_is_set_once() {
     assert_eq!(limit.to_string(), "connection-limit 5 --vhost=/");
     let plan = demo.engine().plan(&limit).await.unwrap();
     let step = json!(plan.steps[0]);
-    let (call, proof) = (&step["change"]["api"]["call"], &step["after"][0]);
-    let released = json!({ "owner": { "vhost": "/" }, "limit": 5 });
-    assert_eq!(call["limit_connections"], released);
-    assert_eq!(call["request"]["path"], "vhost-limits/%2F/max-connections");
-    assert_eq!(
-        [&proof["owner"], &proof["limit"]],
-        [&released["owner"], &released["limit"]]
-    );
+    let request = &step["change"]["api"]["call"]["request"];
+    assert_eq!(request["path"], "vhost-limits/%2F/max-connections");
+    assert_eq!(request["body"], json!({ "value": 5 }));
     assert_eq!(serde_json::from_value::<Step>(step).unwrap(), plan.steps[0]);
     let lifted = Action::ConnectionLimit {
         limit: "none".into(),

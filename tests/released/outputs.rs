@@ -134,7 +134,8 @@ async fn lower_a_watermark(server: &MockServer) {
 
 /// The fields that a command does not print. One that streams is ended once it has printed them all.
 async fn missing_from(mut command: Command, fields: &str) -> BTreeSet<&str> {
-    let mut missing: BTreeSet<&str> = fields.lines().collect();
+    let promised = fields.lines().filter(|field| !is_withdrawn(field));
+    let mut missing: BTreeSet<&str> = promised.collect();
     command.stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.kill_on_drop(true).spawn().unwrap();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();

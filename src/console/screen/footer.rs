@@ -59,9 +59,9 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Drawn {
     }
     let has_bar = scene.app.takes_action_keys(scene.now);
     let mut bar = if has_bar {
-        Bar::new(scene)
+        KeyBar::new(scene)
     } else {
-        Bar::default()
+        KeyBar::default()
     };
     let hides = narrowed(scene);
     let mut room = Rect {
@@ -156,7 +156,7 @@ impl Key {
 
 /// The keys that work now.
 #[derive(Default)]
-struct Bar {
+struct KeyBar {
     /// Those that act on the selected row.
     keys: Vec<Key>,
     /// Those that follow as far as there is room.
@@ -165,7 +165,7 @@ struct Bar {
     last: Vec<Key>,
 }
 
-impl Bar {
+impl KeyBar {
     fn new(scene: &Scene<'_>) -> Self {
         let app = scene.app;
         let key = |command: Command, label: Option<&'static str>| {

@@ -41,9 +41,21 @@ impl Action {
     pub(crate) fn blank_argument(&self) -> Option<Fault> {
         let fields = self.fields();
         self.spec().args.iter().find_map(|arg| {
-            let values = arg.values(&fields);
+            let mut values = arg.values(&fields);
+            values.extend_from_slice(self.withheld_values(arg.key));
             let words = values.iter().find_map(|it| arg.check_blank(it).err())?;
             Some(Fault::new(arg.key, &words))
         })
+    }
+
+    /// The values of an argument that may be secret, and that the action's JSON therefore lacks.
+    fn withheld_values(&self, key: &str) -> &[String] {
+        match (self, key) {
+            (Self::Publish(args), "body") => args.body.0.as_slice(),
+            (Self::Publish(args), "header") => &args.header.0,
+            (Self::Publish(args), "property") => &args.property.0,
+            (Self::UserSet(args), "password") => args.password.0.as_slice(),
+            _ => &[],
+        }
     }
 }

@@ -68,7 +68,7 @@ pub(crate) static DELETE: RunbookSpec = RunbookSpec {
 pub struct UserArgs {
     pub(crate) user: Shown,
     #[serde(default, skip_serializing)]
-    password: Withheld<Option<String>>,
+    pub(crate) password: Withheld<Option<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) password_file: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

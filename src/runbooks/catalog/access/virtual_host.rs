@@ -37,7 +37,12 @@ pub(crate) static CREATE: RunbookSpec = RunbookSpec {
     forbids: no_member_runs,
     requires: Requirements {
         asks: &[],
-        looks_into: |action| Vec::from_iter(action.vhost().map(|vhost| protection(vhost.0.raw()))),
+        looks_into: |action| {
+            let Action::VhostCreate { name } = action else {
+                return Vec::new();
+            };
+            vec![protection(name.0.raw())]
+        },
         ..ADMINISTERING
     },
     ..USUAL

@@ -105,12 +105,12 @@ pub struct BindingArgs {
     #[serde(default)]
     argument: Vec<String>,
     pub(crate) exchange: String,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    key: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     to: Option<QueueName>,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    to_exchange: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    to_exchange: Option<String>,
 }
 
 fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
@@ -125,10 +125,11 @@ fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
 
 impl BindingArgs {
     fn destination(&self) -> Bound {
-        self.to.clone().map_or_else(
-            || Bound::Exchange(exchange_called(&self.to_exchange).to_owned()),
-            Bound::Queue,
-        )
+        if let Some(queue) = &self.to {
+            return Bound::Queue(queue.clone());
+        }
+        let exchange = self.to_exchange.as_deref().unwrap_or_default();
+        Bound::Exchange(exchange_called(exchange).to_owned())
     }
 }
 
@@ -202,7 +203,8 @@ fn requested<'a>(
         Bound::Queue(queue) => drop(site.require_queue(queue)?),
         Bound::Exchange(exchange) => site.exchange(exchange).map(|_row| ())?,
     }
-    let (key, arguments) = (args.key.clone(), site.arguments(&args.argument)?);
+    let key = args.key.clone().unwrap_or_default();
+    let arguments = site.arguments(&args.argument)?;
     Ok((
         site,
         BindingRow {

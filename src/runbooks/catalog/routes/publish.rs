@@ -184,16 +184,16 @@ fn properties<'a>(typed: impl IntoIterator<Item = &'a str>) -> Result<Keys, Stri
 pub struct PublishArgs {
     pub(crate) vhost: VhostName,
     #[serde(default, skip_serializing)]
-    body: Withheld<Option<String>>,
+    pub(crate) body: Withheld<Option<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) body_file: Option<String>,
     pub(crate) exchange: String,
     #[serde(default, skip_serializing)]
-    header: Withheld<Vec<String>>,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    key: String,
+    pub(crate) header: Withheld<Vec<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
     #[serde(default, skip_serializing)]
-    property: Withheld<Vec<String>>,
+    pub(crate) property: Withheld<Vec<String>>,
 }
 
 pub(crate) fn envelope(action: &Action) -> Result<Envelope, String> {
@@ -214,7 +214,7 @@ pub(crate) fn envelope(action: &Action) -> Result<Envelope, String> {
     }
     Ok(Envelope {
         exchange: exchange_called(&args.exchange).to_owned(),
-        key: args.key.clone(),
+        key: args.key.clone().unwrap_or_default(),
         headers: headers.into_iter().collect(),
     })
 }
