@@ -4,7 +4,7 @@
 pub(crate) mod haproxy_page;
 pub mod identity;
 pub(crate) mod management;
-pub mod proxy;
+pub mod reverse_proxy;
 pub(crate) mod totals;
 
 use crate::config::secret::SecretSource;

@@ -115,6 +115,7 @@ pub struct App {
     pub(crate) scenarios: Vec<DemoScenario>,
     /// The state of each list, by list id.
     pub(crate) lists: BTreeMap<&'static str, ListState>,
+    /// What the pollers were last told to read, and how often.
     pub(crate) asked: Polled,
     /// The pane on which the operator asked for message counts of a very long queue list.
     pub(crate) counts_on: Option<&'static str>,
@@ -155,7 +156,8 @@ pub struct App {
     pub(crate) fit: Fit,
     pub(crate) news: News,
     /// When the operator last did something, or news last came.
-    pub(crate) stirred: Option<Moment>,
+    pub(crate) last_activity: Option<Moment>,
+    /// Set if the console is a wall screen.
     pub(crate) wall: Option<Wall>,
 }
 
@@ -225,7 +227,7 @@ impl App {
             fit: Fit::default(),
             size: (80, 24),
             news: News::None,
-            stirred: None,
+            last_activity: None,
         };
         app.begin_with(views);
         app
@@ -244,7 +246,7 @@ impl App {
     pub fn update(&mut self, msg: Msg, now: Moment) -> Vec<Effect> {
         let before = self.pane();
         if !matches!(msg, Msg::Observed(_) | Msg::Gathered(_) | Msg::Ticked) {
-            self.stirred = Some(now);
+            self.last_activity = Some(now);
         }
         let mut effects = self.fold(msg, now);
         effects.extend(self.serve_procedure(&effects, now));
@@ -329,7 +331,7 @@ impl App {
             Msg::Sampled(sampled) => self.learn_samples(sampled, now),
             Msg::Continued => self.resumed = Some(now),
             Msg::Ticked => {
-                self.judge(now);
+                self.evaluate_findings(now);
                 self.turn_pane(now);
             }
         }
@@ -356,7 +358,7 @@ impl App {
         for observation in batch {
             self.model.apply(observation);
         }
-        self.judge(now);
+        self.evaluate_findings(now);
         let resumed = self.resumed;
         if self.catches_up(now) {
             // Values that are outdated only because of the pause are not changes.
@@ -372,7 +374,7 @@ impl App {
         }
         self.news = if is_awaited { News::Some } else { news };
         if self.news == News::Some {
-            self.stirred = Some(now);
+            self.last_activity = Some(now);
         }
         let moved = self.changes.moves().next().filter(|last| last.at == now);
         if let Some(words) = moved.map(|last| last.words()) {
@@ -383,7 +385,7 @@ impl App {
     }
 
     /// Derives everything that depends on the model.
-    pub(crate) fn judge(&mut self, now: Moment) {
+    pub(crate) fn evaluate_findings(&mut self, now: Moment) {
         self.judged += 1;
         if self.frozen.is_none() {
             self.model.expected = self.expects(now);

@@ -11,6 +11,7 @@ mod hosts;
 mod instance;
 mod joined;
 mod keepalived;
+mod keepalived_setup;
 mod logs;
 mod members;
 mod nesting;
@@ -19,7 +20,6 @@ mod ranking;
 mod redaction;
 pub mod rules;
 mod saved;
-mod setup;
 mod terms;
 #[cfg(test)]
 mod tests;
@@ -29,9 +29,9 @@ pub use redaction::shown;
 
 use crate::findings::Severity;
 use document::Document;
+use keepalived_setup::Setup;
 use rmqtop_model::{MetadataStore, Ordered};
 use rules::LintRule;
-use setup::Setup;
 use std::ops::Range;
 
 /// The quotes that word processors and web pages put in place of plain ones.

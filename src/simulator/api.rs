@@ -384,6 +384,23 @@ mod tests {
     }
 
     #[test]
+    fn a_virtual_host_shows_what_was_put() {
+        let size = Size {
+            queues: 8,
+            clients: 2,
+        };
+        let mut world = World::new(Release::R43, size, 1);
+        for path in ["vhosts/%2F", "vhosts/till"] {
+            ask(&mut world, "PUT", path, r#"{"description":"hello"}"#);
+            let Body::Whole(body) = ask(&mut world, "GET", path, "").body else {
+                panic!("a virtual host is no list of queues");
+            };
+            let vhost: serde_json::Value = serde_json::from_str(&body).unwrap();
+            assert_eq!(vhost["description"], "hello", "{path}");
+        }
+    }
+
+    #[test]
     fn policy_can_be_created_and_deleted() {
         let size = Size {
             queues: 8,

@@ -17,5 +17,6 @@ pub use scenarios::Scenario;
 pub use shell::journals::Journals;
 pub use stage::{Simulation, Stage};
 pub use world::{
-    Air, CheckScript, Event, Kind, Lifetime, Queue, Release, Seats, Size, StartTrouble, Unit, World,
+    Air, CheckScript, Event, Kind, Lifetime, MemberSet, Queue, Release, Size, StartTrouble, Unit,
+    World,
 };

@@ -10,7 +10,7 @@ mod logs;
 
 use crate::api::clients;
 use crate::api::haproxy_stats::{self, Asked};
-use crate::world::{Reply, Seats, VIP, World, sealed};
+use crate::world::{MemberSet, Reply, VIP, World, sealed};
 use rmqtop_commands::{Read, Salt, ScriptCall};
 use rmqtop_model::SourceKind;
 use serde_json::json;
@@ -193,13 +193,13 @@ fn digest(world: &World, at: usize, salt: &Salt) -> String {
 /// The coordinator runs wherever a stream has a replica.
 fn streams(world: &World, at: usize) -> String {
     let all = || world.queues().iter().filter(|queue| queue.is_stream);
-    let nodes = |seats: Seats| -> Vec<_> {
-        seats
+    let nodes = |members: MemberSet| -> Vec<_> {
+        members
             .iter()
             .filter_map(|seat| Some(&world.host(seat)?.node))
             .collect()
     };
-    let holders: Seats = all().flat_map(|stream| stream.replicas.iter()).collect();
+    let holders: MemberSet = all().flat_map(|stream| stream.replicas.iter()).collect();
     let voters = holders.without(world.unseated);
     let running = world.seen_by(at);
     let streams: Vec<_> = all()

@@ -14,13 +14,13 @@ mod front;
 mod letters;
 mod log;
 mod look;
+mod member_set;
 mod population;
 mod queue;
 mod recovery;
 mod release;
 mod removal;
 mod replicas;
-mod seats;
 #[cfg(test)]
 mod tests;
 mod upgrade;
@@ -34,10 +34,10 @@ pub use file::{ConfigFile, HAPROXY, KEEPALIVED, LOGROTATE, RSYSLOG};
 pub use front::{Balancer, FALL, Met, RISE, Server, Unit};
 pub use log::Logged;
 pub use look::{PeerView, Traffic};
+pub use member_set::MemberSet;
 pub use queue::{Kind, Lifetime, Queue};
 pub use release::Release;
 pub use removal::Refused;
-pub use seats::Seats;
 pub use vrrp::{Air, CheckScript, InstanceState, Keepalived};
 
 use chance::Chance;
@@ -144,11 +144,11 @@ pub struct World {
     /// Scheduled events, the next one last.
     story: Vec<(Duration, Event)>,
     /// The members that were working at the last tick, and whether queues need updating.
-    worked: Seats,
+    worked: MemberSet,
     restless: bool,
     kins: u32,
     /// The hosts whose vote in the stream coordinator was removed.
-    pub(crate) unseated: Seats,
+    pub(crate) unseated: MemberSet,
     traffic: Traffic,
     /// The total time that clients were without service.
     unserved: Duration,
@@ -202,10 +202,10 @@ impl World {
             cuts: BTreeSet::new(),
             air: Air::Clear,
             story: Vec::new(),
-            worked: Seats::first(ADDRESSES.len()),
+            worked: MemberSet::first(ADDRESSES.len()),
             restless: true,
             kins: 0,
-            unseated: Seats::default(),
+            unseated: MemberSet::default(),
             traffic: Traffic::default(),
             unserved: Duration::ZERO,
             book: LogBook::default(),
@@ -277,7 +277,7 @@ impl World {
     }
 
     /// Notes that leaders, mirrors or replicas may have to move.
-    fn stir(&mut self) {
+    fn schedule_placement(&mut self) {
         self.restless = true;
     }
 
@@ -306,7 +306,9 @@ impl World {
                 continue;
             }
             let rule = queue.rule.and_then(|at| *mirroring.get(usize::from(at))?);
-            let wanted = rule.map_or(Seats::only(queue.leader), |rule| rule.places(queue, works));
+            let wanted = rule.map_or(MemberSet::only(queue.leader), |rule| {
+                rule.places(queue, works)
+            });
             queue.mirror(wanted, rule.map_or(Eager::No, |rule| rule.eager));
         }
     }
@@ -368,12 +370,12 @@ impl World {
 
     /// Drops connections whose path is broken, and lets disconnected clients retry.
     fn move_clients(&mut self) {
-        let holders: Seats = self.holders().collect();
-        let open: Seats = self.places().filter(|at| self.takes_clients(*at)).collect();
+        let holders: MemberSet = self.holders().collect();
+        let open: MemberSet = self.places().filter(|at| self.takes_clients(*at)).collect();
         let fronts = self
             .places()
             .filter(|at| self.host(*at).is_some_and(Host::balances));
-        let fronts: Seats = fronts.collect();
+        let fronts: MemberSet = fronts.collect();
         let landed = self
             .clients
             .iter()
@@ -407,7 +409,7 @@ impl World {
     }
 
     /// The load balancer that a client reaches at the VIP; a random one if two hold it.
-    fn way(&mut self, holders: Seats) -> Option<usize> {
+    fn way(&mut self, holders: MemberSet) -> Option<usize> {
         let count = holders.len();
         let nth = match count {
             0 | 1 => 0,
@@ -417,7 +419,7 @@ impl World {
     }
 
     /// Connects a client through this HAProxy, unless it is full or the chosen broker is down.
-    fn land(&mut self, through: usize, open: Seats, taken: usize) -> Option<Client> {
+    fn land(&mut self, through: usize, open: MemberSet, taken: usize) -> Option<Client> {
         let balancer = self.hosts.get_mut(through)?.balancer.as_mut()?;
         if taken >= balancer.limit {
             return None;

@@ -6,7 +6,7 @@ use rmqtop_cli::Demo;
 use rmqtop_cli::commands::status::look;
 use rmqtop_model::{HostName, Observation, QueueName, SourceId, SourceKind, clock};
 use rmqtop_runbooks::{Action, Refusal, Verdict};
-use rmqtop_simulator::{Event, Kind, Release, Scenario, Seats, StartTrouble};
+use rmqtop_simulator::{Event, Kind, MemberSet, Release, Scenario, StartTrouble};
 use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use serde_json::json;
@@ -35,7 +35,7 @@ async fn happens(demo: &Demo, events: &[Event]) {
 }
 
 /// Every queue's name, and the replicas of the quorum queues.
-fn queues(demo: &Demo) -> Vec<(QueueName, Option<Seats>)> {
+fn queues(demo: &Demo) -> Vec<(QueueName, Option<MemberSet>)> {
     demo.simulation.stage.with(|world| {
         let all = world.queues().iter();
         all.map(|it| {

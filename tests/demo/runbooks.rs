@@ -12,7 +12,7 @@ use rmqtop_model::{
 };
 use rmqtop_runbooks::Removal;
 use rmqtop_runbooks::{Action, ReplayInto, RestartManner, RunOutcome, Selection, StopManner};
-use rmqtop_simulator::{Event, Kind, Release, Scenario, Seats};
+use rmqtop_simulator::{Event, Kind, MemberSet, Release, Scenario};
 use rmqtop_testkit::planning::Planning;
 use rstest::rstest;
 use std::collections::BTreeSet;
@@ -245,7 +245,7 @@ async fn a_member_becomes_a_ram_node_and_a_disc_node_again(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn mirrors_are_created_and_synchronised() {
     let demo = begin(Scenario::Healthy, Release::R310).await;
-    let mirrors = |demo: &Demo, name: &str| -> (Seats, Seats) {
+    let mirrors = |demo: &Demo, name: &str| -> (MemberSet, MemberSet) {
         demo.simulation.stage.with(|world| {
             let queue = world
                 .queues()

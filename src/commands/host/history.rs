@@ -21,7 +21,9 @@ pub enum Selection {
 pub struct SearchLogs {
     node: Option<NodeName>,
     services: ServiceNames,
-    /// The only part that a probe takes from its caller.
+    /// `MODE,SINCE,UNTIL,NOW,WORD:WORD`, as `read/history.sh` takes it: times in Unix seconds, and 0 as NOW for the
+    /// host's own clock. It is one word because the probe, the script that a monitoring account may run as root,
+    /// takes only this from its caller.
     pub(crate) query: String,
 }
 
@@ -45,7 +47,7 @@ impl SearchLogs {
         }
     }
 
-    /// The probe replaces its query by that of its caller.
+    /// The search as it is written into the probe, which replaces this query by its caller's.
     pub(crate) fn in_probe(host: &HostEntry) -> Self {
         Self::new(
             host,
@@ -62,12 +64,14 @@ impl SearchLogs {
             keepalived,
             ..
         } = &self.services;
+        let node = self.node.as_ref().map_or("", NodeName::as_str);
+        let no_salt = "";
         script(
             HISTORY,
             [
-                self.node.as_ref().map_or("", NodeName::as_str),
+                node,
                 broker.as_str(),
-                "",
+                no_salt,
                 haproxy.as_str(),
                 keepalived.as_str(),
                 &self.query,

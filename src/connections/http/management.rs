@@ -5,7 +5,7 @@ mod session;
 
 pub(crate) use session::{Session, SessionError};
 
-use super::{Trust, proxy};
+use super::{Trust, reverse_proxy};
 use crate::config::Management;
 use crate::config::secret::SecretSource;
 use crate::link::outcome::{CommandOutcome, RemoteError, Response};
@@ -101,11 +101,11 @@ impl ApiWriter {
             client,
             password,
         };
-        if proxy::has_encoded_slash(&call.path()) {
-            match timeout_at(deadline, session.read(proxy::SLASH_PROBE)).await {
-                Ok(Some(body)) if proxy::decodes_slashes(&body) => {
+        if reverse_proxy::has_encoded_slash(&call.path()) {
+            match timeout_at(deadline, session.read(reverse_proxy::SLASH_PROBE)).await {
+                Ok(Some(body)) if reverse_proxy::decodes_slashes(&body) => {
                     return CommandOutcome::NotSent(
-                        self.error(FailureKind::NotConfigured, proxy::DECODES_SLASHES),
+                        self.error(FailureKind::NotConfigured, reverse_proxy::DECODES_SLASHES),
                     );
                 }
                 Ok(_) => {}

@@ -97,7 +97,7 @@ const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
         letter: field.letter,
         width,
         align,
-        priority: field.priority,
+        drop_rank: field.priority,
         value: |row| value(row.cell(C), shape::<R>(C)),
         cell: |row, scene| match row.cell(C) {
             Cell::Word(word) => vec![scene.span_raw(role::<R>(row, C), word.as_str())],

@@ -115,7 +115,7 @@ impl App {
     fn adjust_pace(&mut self, now: Moment) -> Option<Effect> {
         let pace = if self.frozen.is_some() {
             Pace::Paused
-        } else if self.may_rest(now) {
+        } else if self.is_idle(now) {
             Pace::Resting
         } else {
             Pace::Running

@@ -1,11 +1,11 @@
-//! Owns how often the console judges and draws: news at once, figures and ages every second, and at
-//! rest once for each poll of the brokers.
+//! How often the console evaluates its findings and redraws: at once for news, and otherwise every second. A console
+//! that nobody uses *rests*: it polls less often, and redraws once for each poll of the brokers.
 
 use crate::dialogs::Modal;
 use crate::state::App;
 use crate::state::timeline::News;
 use rmqtop_diagnosis::{Finding, Severity};
-use rmqtop_model::{Demand, IntoTree, Moment, Observation, Pace, Payload, SourceKind};
+use rmqtop_model::{Demand, Moment, Observation, Pace, Payload, SourceKind};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -15,17 +15,18 @@ const RESTS_AFTER: Duration = Duration::from_secs(5);
 pub(crate) const OLDEST_FRAME: Duration = Duration::from_millis(5500);
 
 impl App {
-    /// Whether the screen is drawn only once for each poll.
-    pub fn rests(&self) -> bool {
+    /// A wall screen and an incident keep redrawing every second, even at rest.
+    pub fn redraws_only_on_polls(&self) -> bool {
         self.asked.pace == Pace::Resting
             && self.wall.is_none()
             && self.urgent_findings().next().is_none()
     }
 
-    /// Whether nobody works here.
-    pub(crate) fn may_rest(&self, now: Moment) -> bool {
-        self.stirred.is_some_and(|at| now.since(at) >= RESTS_AFTER)
-            && self.is_calm()
+    /// Whether the console may rest: no key or news for a while, and no dialog, filter or notice on screen.
+    pub(crate) fn is_idle(&self, now: Moment) -> bool {
+        self.last_activity
+            .is_some_and(|at| now.since(at) >= RESTS_AFTER)
+            && self.is_live_without_run()
             && self.modals.is_empty()
             && self.filter.is_none()
             && self.notice(now).is_none()
@@ -39,31 +40,33 @@ impl App {
 
     /// The sources that keep their pace at rest, because an incident's findings rely on them.
     pub(super) fn incident_sources(&self) -> BTreeSet<SourceKind> {
-        let findings = self
-            .urgent_findings()
-            .filter(|_| self.asked.pace == Pace::Resting);
-        let kinds = findings
-            .flat_map(|finding| &finding.evidence_ages)
-            .map(|age| age.source);
-        // On screen, the rare ones would be polled at every beat.
+        let mut kinds = BTreeSet::new();
+        if self.asked.pace != Pace::Resting {
+            return kinds;
+        }
+        for finding in self.urgent_findings() {
+            for evidence in &finding.evidence_ages {
+                // A source that is normally read rarely would otherwise be read with every poll.
+                let spec = evidence.source.spec();
+                if spec.demand == Demand::Always && spec.interval <= RESTS_AFTER {
+                    kinds.insert(evidence.source);
+                }
+            }
+        }
         kinds
-            .filter(|kind| {
-                kind.spec().demand == Demand::Always && kind.spec().interval <= RESTS_AFTER
-            })
-            .into_set()
     }
 
     /// When the screen must be drawn again even if nothing happens: at the next second of the
     /// clock, or when a confirmation starts to accept keys. At rest, the clock moves with the polls.
     pub fn wake_after(&self, now: Moment) -> Duration {
-        if self.rests() {
+        if self.redraws_only_on_polls() {
             return OLDEST_FRAME;
         }
-        let stands_still = !self.is_in_past()
+        let has_nothing_to_animate = !self.is_in_past()
             && self.modals.is_empty()
             && self.notice(now).is_none()
             && self.under_way().is_none();
-        if let Some(since) = self.frozen.filter(|_| stands_still) {
+        if has_nothing_to_animate && let Some(since) = self.frozen {
             // A paused screen counts only minutes.
             return Duration::from_secs(60 - now.since(since).as_secs() % 60);
         }
@@ -78,24 +81,29 @@ impl App {
     }
 
     /// Whether an observation can wait for the next tick. A healthy cluster answers several times a
-    /// second, and judging it after each answer would be most of the work of an idle console. A failure,
+    /// second, and evaluating the findings after each answer would be most of the work of an idle console. A failure,
     /// a recovery, a moved address and anything that the operator is waiting for cannot wait.
     pub fn can_wait(&self, seen: &Observation) -> bool {
-        let (source, model) = (&seen.source, &self.model);
-        let answered = model
+        let source = &seen.source;
+        let model = &self.model;
+        let last_poll_succeeded = model
             .sources
             .get(&source.key())
-            .is_some_and(|it| it.failure.is_none());
+            .is_some_and(|state| state.failure.is_none());
         let is_routine = match &seen.outcome {
             Ok(Payload::Vip(report)) => {
-                model.addresses.get(&source.host).and_then(|it| it.last()) == Some(report)
+                model
+                    .addresses
+                    .get(&source.host)
+                    .and_then(|reading| reading.last())
+                    == Some(report)
             }
             Ok(Payload::Queues(_)) if self.asked.pace == Pace::Running => false,
             Ok(_) if self.list().asks(self).contains(&source.kind) => false,
             Ok(_) => matches!(source.kind.spec().demand, Demand::Always | Demand::Watchers),
             Err(_) => false,
         };
-        answered && is_routine && self.is_calm()
+        last_poll_succeeded && is_routine && self.is_live_without_run()
     }
 
     /// Whether the last batch of observations needs a frame of its own.
@@ -104,7 +112,7 @@ impl App {
     }
 
     /// Whether the screen is live, and no run is under way.
-    fn is_calm(&self) -> bool {
+    fn is_live_without_run(&self) -> bool {
         self.frozen.is_none() && self.resumed.is_none() && self.under_way().is_none()
     }
 }

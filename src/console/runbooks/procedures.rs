@@ -1,5 +1,6 @@
-//! The cluster's procedures, and the one that this console runs. Its runbooks go through the same plans and prompts as
-//! any other; this only watches what becomes of them.
+//! The console's side of a team's procedures. A driver outside the console runs the steps, and sends `News`; the
+//! console answers with an `Order`. For a step that is a runbook, the console opens the usual plan and prompt, and
+//! tells the driver whether the operator confirmed it and how the run ended.
 
 use crate::dialogs::Modal;
 use crate::dialogs::procedure::{Checklist, ProcedureDialog, Stage};
@@ -23,10 +24,12 @@ pub(crate) struct Procedures {
     pub(crate) active: Option<Active>,
 }
 
+/// The procedure that this console runs.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Active {
     /// `None` until its journal exists.
     run: Option<RunId>,
+    /// What its driver is waiting for.
     pub(crate) request: Option<ProcedureRequest>,
     pub(crate) output: Vec<String>,
     pub(crate) interrupts: u8,
@@ -36,7 +39,7 @@ pub(crate) struct Active {
 /// The plan of the current step, once it was asked for.
 #[derive(Debug, Clone, Default)]
 struct Planning {
-    /// As its prompt shows it.
+    /// The action in the confirmation dialog. The planner may have completed the one that the step names.
     action: Option<Action>,
     refusal: Option<String>,
     begun: Option<RunId>,
@@ -73,7 +76,7 @@ impl Procedures {
     }
 
     /// Notes a run that was just confirmed, if it is the one that the procedure has asked for.
-    pub(crate) fn claim(&mut self, record: &RunRecord) {
+    pub(crate) fn note_confirmed_run(&mut self, record: &RunRecord) {
         if let Some(Active {
             request,
             planning: Some(planning),
@@ -129,7 +132,8 @@ impl App {
         self.modals.push(Modal::Procedure(Box::new(dialog)));
     }
 
-    /// The procedure that runs here, unless a run does; otherwise an unfinished one.
+    /// The procedure that the key for the current run opens: the active one, or else an unfinished one. `None` while a
+    /// runbook is running, because the key then opens that run.
     pub(crate) fn procedure_in_focus(&self) -> Option<RunId> {
         if self.under_way().is_some() {
             return None;
@@ -155,7 +159,7 @@ impl App {
                     .chain(own)
                     .map(|record| (record.run.clone(), record))
                     .into_map();
-                self.judge(now);
+                self.evaluate_findings(now);
             }
             News::Outlined(outline) => self.show_outline(outline, now),
             News::Progress(record) => self.follow_procedure(*record, now),
@@ -181,7 +185,7 @@ impl App {
                     active.request = Some(request);
                 }
             }
-            News::Left(result) => self.end_procedure(result, now),
+            News::Ended(result) => self.end_procedure(result, now),
             News::Failed(reason) => self.say(Tone::Refused, reason, now),
         }
     }
@@ -206,7 +210,7 @@ impl App {
             .next_step()
             .is_some_and(|step| record.state(step) == ProcedureStepState::Running);
         self.procedures.records.insert(run.clone(), record);
-        self.judge(now);
+        self.evaluate_findings(now);
         let Some(active) = &mut self.procedures.active else {
             return;
         };
@@ -238,7 +242,7 @@ impl App {
             }
             (Ok(()), None) => self.say(Tone::News, standing.unwrap_or_default(), now),
         }
-        self.judge(now);
+        self.evaluate_findings(now);
     }
 
     /// `None` if no procedure runs here.
@@ -253,46 +257,61 @@ impl App {
         Some(Effect::Procedure(Order::Interrupt))
     }
 
-    /// Opens the plan that the procedure waits for, or tells it what has become of that. `effects` are yet to be performed.
+    /// Works on the request that the procedure is waiting for. Called after each message, with the `effects` that the
+    /// message has caused and that are yet to be performed.
     pub(crate) fn serve_procedure(&mut self, effects: &[Effect], now: Moment) -> Vec<Effect> {
-        let Some(Active {
-            request: Some(request),
-            run,
-            interrupts,
-            planning,
-            ..
-        }) = &self.procedures.active
-        else {
+        let Some(active) = &self.procedures.active else {
             return Vec::new();
         };
-        let (request, is_stopping) = (request.clone(), *interrupts > 0);
-        let is_shown = self.shown_checklist().map(|list| &list.run) == run.as_ref();
-        let is_starting = effects
+        let Some(request) = active.request.clone() else {
+            return Vec::new();
+        };
+        let is_stopping = active.interrupts > 0;
+        let is_planning = active.planning.is_some();
+        let begun = active
+            .planning
+            .as_ref()
+            .and_then(|planning| planning.begun.clone());
+        let is_on_screen = self.shown_checklist().map(|list| &list.run) == active.run.as_ref();
+        let is_run_starting = effects
             .iter()
             .any(|effect| matches!(effect, Effect::Execute { .. } | Effect::Resume { .. }));
-        let reply = match (request, planning) {
-            (ProcedureRequest::End(run), _) => self.end_of_step(&run),
-            (
-                _,
-                Some(Planning {
-                    begun: Some(run), ..
-                }),
-            ) => Some(Reply::Begun(run.clone())),
-            (ProcedureRequest::Question(_) | ProcedureRequest::Decision(_), _) => {
-                is_stopping.then_some(Reply::Interrupted)
-            }
-            _ if is_starting => None,
-            (request, Some(_)) => self.fate_of_plan(&request, is_stopping),
-            _ if is_stopping => Some(Reply::NotRun("not confirmed".to_owned())),
-            (request, None) if is_shown && self.forbids_any().is_none() => {
-                return self.plan_step(request, now);
-            }
-            (_, None) => None,
-        };
-        let order = reply
-            .zip(self.procedures.active.as_mut())
-            .map(|(reply, active)| active.reply(reply));
-        order.into_iter().map(Effect::Procedure).collect()
+
+        if let ProcedureRequest::End(run) = &request {
+            let reply = self.end_of_step(run);
+            return self.send_reply(reply);
+        }
+        if let Some(run) = begun {
+            return self.send_reply(Some(Reply::Begun(run)));
+        }
+        // The checklist's keys answer these.
+        if matches!(
+            request,
+            ProcedureRequest::Question(_) | ProcedureRequest::Decision(_)
+        ) {
+            return self.send_reply(is_stopping.then_some(Reply::Interrupted));
+        }
+        // The request is for a plan. It was just confirmed, is open, or has yet to be opened.
+        if is_run_starting {
+            Vec::new()
+        } else if is_planning {
+            self.note_plan_dialog(&request);
+            let reply = self.close_unconfirmed_plan(is_stopping);
+            self.send_reply(reply)
+        } else if is_stopping {
+            self.send_reply(Some(Reply::NotRun("not confirmed".to_owned())))
+        } else if is_on_screen && self.forbids_any().is_none() {
+            self.plan_step(request, now)
+        } else {
+            Vec::new()
+        }
+    }
+
+    fn send_reply(&mut self, reply: Option<Reply>) -> Vec<Effect> {
+        match (reply, &mut self.procedures.active) {
+            (Some(reply), Some(active)) => vec![Effect::Procedure(active.reply(reply))],
+            _ => Vec::new(),
+        }
     }
 
     fn plan_step(&mut self, request: ProcedureRequest, now: Moment) -> Vec<Effect> {
@@ -318,20 +337,22 @@ impl App {
         effects
     }
 
-    /// `None` while the plan is open. The operator may plan other things from there, which are not the step.
-    fn fate_of_plan(&mut self, request: &ProcedureRequest, is_stopping: bool) -> Option<Reply> {
-        let planning = self.procedures.active.as_mut()?.planning.as_mut()?;
-        let is_ours = match request {
-            ProcedureRequest::Plan(action) => {
-                let last = self.last_planned.as_ref();
-                last == Some(action) || last == planning.action.as_ref()
-            }
-            ProcedureRequest::Resume(_)
-            | ProcedureRequest::Question(_)
-            | ProcedureRequest::Decision(_)
-            | ProcedureRequest::End(_) => true,
+    /// Records the plan or the refusal on screen, if it is the step's. The operator may plan other things from there.
+    fn note_plan_dialog(&mut self, request: &ProcedureRequest) {
+        let Some(Active {
+            planning: Some(planning),
+            ..
+        }) = &mut self.procedures.active
+        else {
+            return;
         };
-        match self.modals.last().filter(|_| is_ours) {
+        if let ProcedureRequest::Plan(action) = request {
+            let last = self.last_planned.as_ref();
+            if last != Some(action) && last != planning.action.as_ref() {
+                return;
+            }
+        }
+        match self.modals.last() {
             Some(Modal::Confirm(confirm)) => {
                 planning.action = Some(confirm.plan.action.clone());
                 planning.refusal = None;
@@ -339,24 +360,26 @@ impl App {
             Some(Modal::Refused(refusal, _)) => planning.refusal = Some(refusal.reason.clone()),
             _ => {}
         }
+    }
+
+    /// Gives the step's plan up if the operator has closed it or is stopping the procedure. `None` while it stays open.
+    fn close_unconfirmed_plan(&mut self, is_stopping: bool) -> Option<Reply> {
         if is_stopping {
             self.modals.retain(|modal| !is_of_a_plan(modal));
         } else if self.modals.iter().any(is_of_a_plan) {
             return None;
         }
-        // Reopened from elsewhere, it would run without the procedure knowing.
+        // If the plan could be reopened later, it would run without the procedure knowing.
         self.aside = None;
         self.notice = None;
-        let refusal = planning
-            .refusal
-            .as_ref()
-            .map(|reason| format!("refused: {reason}"));
-        Some(Reply::NotRun(
-            refusal.unwrap_or_else(|| "not confirmed".to_owned()),
-        ))
+        let planning = self.procedures.active.as_ref()?.planning.as_ref()?;
+        Some(Reply::NotRun(match &planning.refusal {
+            Some(reason) => format!("refused: {reason}"),
+            None => "not confirmed".to_owned(),
+        }))
     }
 
-    /// A run that has failed stays on screen.
+    /// The outcome of the step's run, once it has ended. Closes the run's dialog only after a success.
     fn end_of_step(&mut self, id: &RunId) -> Option<Reply> {
         let run = self.runs.get(id).filter(|run| run.writer != Writer::Here)?;
         let outcome = run.ended()?.clone();

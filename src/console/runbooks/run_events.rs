@@ -19,9 +19,9 @@ impl App {
         self.aside.take_if(|aside| *aside == record.plan.action);
         let note = RunNote::from_action(&record.plan.action);
         self.changes_now().add_run(&id, note, None, now);
-        self.procedures.claim(&record);
+        self.procedures.note_confirmed_run(&record);
         self.runs.begin(record, now);
-        self.judge(now);
+        self.evaluate_findings(now);
         self.modals.retain(|modal| !matches!(modal, Modal::Run(..)));
         self.show_run(id);
     }
@@ -82,7 +82,7 @@ impl App {
         let is_grave = |run: &Run| run.has_sent() && run.record.plan.harm() > Harm::None;
         let changes = !self.expects(now).is_empty() || self.under_way().is_some_and(is_grave);
         fold(self);
-        self.judge(now);
+        self.evaluate_findings(now);
         let is_over = changes && self.under_way().is_none();
         if is_over && self.frozen.is_none() {
             vec![Effect::PollNow]

@@ -355,7 +355,7 @@ fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
             (Role::Warn, format!("data {} old", format::short_age(age)))
         }
         // The frame stays until the next poll, so it shows the age that it will not reach.
-        Some(age) if scene.app.rests() => (
+        Some(age) if scene.app.redraws_only_on_polls() => (
             Role::Dim,
             format!("<{}s", (age + OLDEST_FRAME).as_secs() + 1),
         ),

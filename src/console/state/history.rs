@@ -70,7 +70,7 @@ impl App {
         }
         self.earlier.chronicle = Some(chronicle);
         self.earlier.is_searching = false;
-        self.judge(now);
+        self.evaluate_findings(now);
     }
 
     pub(super) fn learn_samples(&mut self, sampled: Arc<Sampled>, now: Moment) {

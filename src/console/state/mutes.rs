@@ -136,7 +136,7 @@ impl App {
             }
         };
         self.select(now, |place, _| place);
-        self.judge(now);
+        self.evaluate_findings(now);
         self.say(Tone::Plain, words, now);
         vec![Effect::Keep(self.views())]
     }

@@ -227,7 +227,7 @@ where
             }
             if redraw == Redraw::AtOnce {
                 due = self.draw_when_due(urgency)?;
-            } else if self.app.rests() {
+            } else if self.app.redraws_only_on_polls() {
                 due.get_or_insert(Instant::now() + ANSWERS);
             }
         }

@@ -1,5 +1,5 @@
-//! Owns the one table that draws every list of columns. Columns are data; they are dropped by priority,
-//! and numbers are never cut. Only the rows on screen are requested.
+//! The table that draws every list. If the columns do not fit, the least important are dropped; numbers are never cut.
+//! Only the rows on screen are requested.
 
 mod fit;
 mod margins;
@@ -44,8 +44,8 @@ pub struct Column<L: Listing> {
     pub width: Width,
     /// The alignment of its cells.
     pub align: Align,
-    /// If there is no room, the highest value is dropped first; 0 is never dropped.
-    pub priority: u8,
+    /// If there is no room, the highest rank is dropped first; 0 is never dropped.
+    pub drop_rank: u8,
     /// The sort key of its rows.
     pub value: for<'r, 'a> fn(&'r L::Row<'a>) -> Value<'r>,
     /// Its cell in a row.
@@ -67,7 +67,7 @@ impl<L: Listing> Column<L> {
             letter,
             width: Width::Names { min: 8, max: 40 },
             align: Align::Left,
-            priority: 0,
+            drop_rank: 0,
             value,
             cell,
         }
@@ -108,10 +108,10 @@ impl<L: Listing> Column<L> {
         self.words(width)
     }
 
-    /// Lets the column be dropped if there is no room, the highest priority number first.
+    /// Lets the column be dropped if there is no room, the highest rank first.
     #[must_use]
-    pub const fn drops(mut self, priority: u8) -> Self {
-        self.priority = priority;
+    pub const fn drops(mut self, rank: u8) -> Self {
+        self.drop_rank = rank;
         self
     }
 
@@ -194,28 +194,15 @@ pub(crate) fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) 
         .filter_map(|row| Some(L::latest(rows.get(*row)?, scene)))
         .collect();
     let (area, margins) = Margins::take::<L>(area, &shown, scene);
-    let columns = chosen::<L>(scene).into_iter();
-    let wanted = columns.map(|column| (column, wanted(column, &shown, scene)));
-    let alike = uniform::<L>(&rows, &shown, scene);
-    let kept = fitting(
-        wanted.collect(),
-        area.width,
-        state,
-        &alike,
-        telling_apart::<L>(&rows, &shown),
-    );
-    let widths = widths(&kept, area.width);
-    let kept: Vec<&Column<L>> = kept.into_iter().map(|(column, _)| column).collect();
+    let (columns, widths) = lay_out_columns::<L>(&rows, &shown, area.width, scene);
     if focus::<L>(scene) == Focused::Yes {
-        let all = L::COLUMNS.iter().map(|column| column.id);
-        let out = all.filter(|id| kept.iter().all(|column| column.id != *id));
-        scene.crowded_out.replace(out.collect());
+        note_dropped_columns(&columns, scene);
     }
     let places = places(&widths, area);
     let end = places.last().map_or(area.x, |last| last.right());
     let (y, top) = (area.y, paint::line(body, 0));
     margins.heading(buf, Rect { y, ..top }, end, scene);
-    for (column, at) in kept.iter().zip(&places) {
+    for (column, at) in columns.iter().zip(&places) {
         heading(buf, *at, scene, column, state.choice.sorting);
     }
     for ((row, at), number) in shown.iter().zip(paint::lines(body)).zip(first..) {
@@ -224,7 +211,7 @@ pub(crate) fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) 
             paint::select(buf, at, scene, focus::<L>(scene));
         }
         mark::<L>(buf, at, scene, row);
-        for (column, place) in kept.iter().zip(&places) {
+        for (column, place) in columns.iter().zip(&places) {
             cell(buf, Rect { y: at.y, ..*place }, scene, column, row);
         }
         margins.row(buf, at, end, scene, &L::subject(row));
@@ -239,6 +226,32 @@ pub(crate) fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) 
         let width = body.width;
         position(buf, Rect { width, ..area }, scene, words);
     }
+}
+
+/// The columns that fit into `width`, and their widths.
+fn lay_out_columns<'a, L: Listing>(
+    rows: &[L::Row<'a>],
+    shown: &[&L::Row<'a>],
+    width: u16,
+    scene: &Scene<'_>,
+) -> (Vec<&'static Column<L>>, Vec<u16>) {
+    let mut wanted_widths = Vec::new();
+    for column in chosen::<L>(scene) {
+        wanted_widths.push((column, wanted(column, shown, scene)));
+    }
+    let drop_first = uniform::<L>(rows, shown, scene);
+    let never_drop = telling_apart::<L>(rows, shown);
+    let state = scene.app.state_of(L::ID);
+    let kept = fitting(wanted_widths, width, state, &drop_first, never_drop);
+    let columns = kept.iter().map(|(column, _)| *column).collect();
+    (columns, widths(&kept, width))
+}
+
+/// Tells the rest of the screen which columns of the focused list are not drawn.
+fn note_dropped_columns<L: Listing>(drawn: &[&Column<L>], scene: &Scene<'_>) {
+    let ids = L::COLUMNS.iter().map(|column| column.id);
+    let dropped = ids.filter(|id| drawn.iter().all(|column| column.id != *id));
+    scene.crowded_out.replace(dropped.collect());
 }
 
 /// The columns that tell no rows apart. Of a long list, only the rows on screen and a sample are compared.
@@ -258,10 +271,10 @@ fn uniform<'a, L: Listing>(
     };
     let columns = L::COLUMNS
         .iter()
-        .filter(|it| it.priority > 0 && is_comparable);
+        .filter(|column| column.drop_rank > 0 && is_comparable);
     columns
-        .filter(|it| is_uniform(it, compared(), scene))
-        .map(|it| it.id)
+        .filter(|column| is_uniform(column, compared(), scene))
+        .map(|column| column.id)
         .collect()
 }
 

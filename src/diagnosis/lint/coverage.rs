@@ -1,7 +1,7 @@
 //! What `lint` did not check, so that its silence about a file is never taken for approval.
 
 use super::document::Document;
-use super::setup::Setup;
+use super::keepalived_setup::Setup;
 use super::{Defect, Kind, of};
 use rmqtop_model::Ordered;
 use rmqtop_model::syntax::haproxy::live::within_limits;
@@ -18,7 +18,7 @@ pub(super) fn gaps(documents: &[Document], kinds: &[Kind]) -> Vec<String> {
         .collect();
     for setup in Setup::all(&of(documents, kinds, Kind::Keepalived)) {
         let name = &setup.main.name;
-        if let Some(why) = setup.beyond() {
+        if let Some(why) = setup.exceeded_limit() {
             gaps.push(format!("{name} was not checked: {why}"));
         } else if setup.config.body.is_empty() && !setup.config.wanted.is_empty() {
             gaps.push(format!(

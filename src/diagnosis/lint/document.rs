@@ -80,7 +80,7 @@ impl Document {
             Kind::Options
         } else if rabbitmq::is_terms(text) {
             Kind::Terms
-        } else if hosts::is_one(text) {
+        } else if hosts::is_hosts_file(text) {
             Kind::Hosts
         } else if rmqtop_model::syntax::rabbitmq::is_one(text)
             || (is_named("rabbitmq.conf") && self.host().is_none())

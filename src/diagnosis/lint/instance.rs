@@ -1,7 +1,7 @@
 //! Owns the VRRP instances of a keepalived.conf as keepalived reads them: which of several repeated
 //! lines counts, and which checks an instance really tracks.
 
-use super::setup::Setup;
+use super::keepalived_setup::Setup;
 use rmqtop_model::{IntoTree, Statement};
 use std::collections::BTreeSet;
 use std::net::IpAddr;

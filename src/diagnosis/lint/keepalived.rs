@@ -8,11 +8,11 @@ mod weights;
 use super::Defect;
 use super::document::Document;
 use super::instance::{Instance, Tracked, Tracks, last};
+use super::keepalived_setup::Setup;
 use super::rules::{
     BAD_CHECK, BROKEN_BLOCK, LONG_PASSWORD, LintRule, NO_SCRIPT, NOT_EXECUTABLE, PEERS_DIFFER,
     PREEMPTS, PREEMPTS_ANYWAY, TEMPLATE_MAIL, UNCHECKED_VIP,
 };
-use super::setup::Setup;
 use rmqtop_model::Statement;
 use rmqtop_model::hosts::config_files::{OTHER_PASSWORD, PASSWORD as UNSAID};
 use rmqtop_model::syntax::shell;
@@ -60,7 +60,7 @@ fn groups<'a>(setups: &'a [Setup<'a>]) -> Vec<Vec<Instance<'a>>> {
 
 pub(super) fn lint(sources: &[&Document]) -> Vec<Defect> {
     let mut setups = Setup::all(sources);
-    setups.retain(|it| it.beyond().is_none());
+    setups.retain(|it| it.exceeded_limit().is_none());
     let mut defects = Vec::new();
     for setup in &setups {
         defects.extend(mail(setup));

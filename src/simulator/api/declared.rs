@@ -104,7 +104,7 @@ fn with(mut row: Value, more: &Value) -> Value {
     row
 }
 
-fn put(world: &mut World, path: &[&str], body: Value) -> Option<()> {
+fn put(world: &mut World, at: usize, path: &[&str], body: Value) -> Option<()> {
     match path {
         ["exchanges", vhost, name] => add(
             world,
@@ -127,9 +127,7 @@ fn put(world: &mut World, path: &[&str], body: Value) -> Option<()> {
                 json!({ "name": name, "tags": tags, "limits": {} }),
             );
         }
-        ["vhosts", name] => {
-            add_vhost(world, name);
-        }
+        ["vhosts", name] => put_vhost(world, at, name, &body),
         ["bindings", vhost, "e", source, kind, destination] => {
             let name = format!(
                 "{}~{:.6}",
@@ -211,18 +209,20 @@ pub(super) fn answer(
             "DELETE",
             ["users" | "vhosts", _] | ["exchanges" | "permissions", _, _] | ["bindings", ..],
         ) => remove(world, at, path),
-        ("PUT" | "POST", _) => put(world, path, serde_json::from_str(body).ok()?)?,
+        ("PUT" | "POST", _) => put(world, at, path, serde_json::from_str(body).ok()?)?,
         _ => return None,
     }
     Some(Answer::empty(204))
 }
 
-fn add_vhost(world: &mut World, name: &str) {
-    add(
-        world,
-        "vhosts",
-        json!({ "name": name, "tags": [], "messages": 0 }),
-    );
+/// Creates a virtual host. One that exists only takes over the fields of `body`.
+fn put_vhost(world: &mut World, at: usize, name: &str, body: &Value) {
+    let mut vhosts = rows(world, at, "vhosts").into_iter().flatten();
+    if let Some(existing) = vhosts.find(|row| text(row, "name") == name) {
+        return add(world, "vhosts", with(existing, body));
+    }
+    let created = json!({ "name": name, "tags": [], "messages": 0 });
+    add(world, "vhosts", with(created, body));
     add(
         world,
         "permissions",

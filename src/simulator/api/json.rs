@@ -359,7 +359,7 @@ pub(super) fn critical(world: &World, at: usize) -> Option<Value> {
             })
         })
         .collect();
-    let members = world.host(at)?.broker.data.mates;
+    let members = world.host(at)?.broker.data.known_members;
     let seen = world.seen_by(at);
     if world.release().is_khepri() && members.len() > 1 && seen.len() <= members.len() / 2 + 1 {
         rows.push(json!({

@@ -2,7 +2,7 @@
 //! need not all be in memory at once.
 
 use super::{listed, samples};
-use crate::world::{Kind, Lifetime, Queue, Release, Seats, World};
+use crate::world::{Kind, Lifetime, MemberSet, Queue, Release, World};
 use rmqtop_model::QueueName;
 use serde_json::{Map, Value, json};
 use std::cell::OnceCell;
@@ -193,9 +193,9 @@ const SAMPLED: usize = 4096;
 /// Values shared by all rows of a chunk.
 struct Ready {
     names: Vec<String>,
-    seen: Seats,
-    current: Seats,
-    drained: Seats,
+    seen: MemberSet,
+    current: MemberSet,
+    drained: MemberSet,
     reports_minority: bool,
     arguments: std::collections::BTreeMap<QueueName, Value>,
     /// The sum of all weights, computed on first use.
@@ -249,8 +249,8 @@ impl Ready {
         })
     }
 
-    fn names(&self, seats: Seats) -> Vec<&str> {
-        seats
+    fn names(&self, members: MemberSet) -> Vec<&str> {
+        members
             .iter()
             .filter_map(|at| self.names.get(at))
             .map(String::as_str)
@@ -304,7 +304,7 @@ impl Ready {
         if queue.kind != Kind::Classic || self.reports_minority {
             return;
         }
-        let others = queue.replicas.without(Seats::only(queue.leader));
+        let others = queue.replicas.without(MemberSet::only(queue.leader));
         let synced = others.and(queue.synced).and(self.current);
         row.insert("slave_nodes".to_owned(), json!(self.names(others)));
         row.insert(

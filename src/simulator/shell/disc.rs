@@ -1,7 +1,7 @@
 //! Owns what a host prints about its broker's data: the members, which ones ran last, and the log.
 
 use super::broker::{lines, monotonic, unit, uptime};
-use crate::world::{Host, Life, MEMORY_LIMIT, Reply, Seats, StartTrouble, World};
+use crate::world::{Host, Life, MEMORY_LIMIT, MemberSet, Reply, StartTrouble, World};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
@@ -27,9 +27,9 @@ pub(super) fn files(world: &World, at: usize) -> String {
     if data.is_there && world.release().is_khepri() {
         all.push("khepri=yes\n".to_owned());
     } else if data.is_there {
-        let ran = atoms(world, data.ran);
-        let members = atoms(world, data.mates);
-        let disc = atoms(world, data.mates.without(data.ram));
+        let ran = atoms(world, data.last_running);
+        let members = atoms(world, data.known_members);
+        let disc = atoms(world, data.known_members.without(data.ram));
         all.push(format!("nodes_running_at_shutdown={ran}. \n"));
         all.push(format!(
             "cluster_nodes.config={{{members},{disc}}}. \nmnesia=yes\n"
@@ -96,8 +96,8 @@ fn said(host: &Host) -> String {
 }
 
 /// An Erlang list of node names.
-fn atoms(world: &World, seats: Seats) -> String {
-    let names: Vec<String> = seats
+fn atoms(world: &World, members: MemberSet) -> String {
+    let names: Vec<String> = members
         .iter()
         .filter_map(|at| Some(format!("'{}'", world.host(at)?.node)))
         .collect();

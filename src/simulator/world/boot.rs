@@ -2,7 +2,7 @@
 //! start fails, and what a broker remembers about its peers when it stops. On Mnesia a member waits
 //! for those that stopped after it; on Khepri it waits for a majority.
 
-use super::{By, Event, Kind, Life, PeerView, Power, Progress, Reply, Seats, Unit, World};
+use super::{By, Event, Kind, Life, MemberSet, PeerView, Power, Progress, Reply, Unit, World};
 use std::time::Duration;
 
 /// Duration of a boot that need not wait for peers.
@@ -106,7 +106,7 @@ impl World {
                 broker.turn(Life::Stopping(over, by), now);
             }
         }
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Kills the broker's processes, as in a crash.
@@ -115,7 +115,7 @@ impl World {
         if let Some(host) = self.hosts.get_mut(at) {
             host.broker.turn(then, now);
         }
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Advances every start and stop.
@@ -154,7 +154,7 @@ impl World {
             host.broker.turn(life, now);
         }
         self.forget_partitions();
-        self.stir();
+        self.schedule_placement();
     }
 
     fn boot(&mut self, at: usize, by: By, since: Duration) {
@@ -204,12 +204,13 @@ impl World {
             return;
         };
         if let Some(known) = known {
-            (host.broker.data.mates, host.broker.data.ram) = (known.mates, known.ram);
+            (host.broker.data.known_members, host.broker.data.ram) =
+                (known.known_members, known.ram);
         }
         let broker = &mut host.broker;
         broker.data.forced = false;
         broker.drained = false;
-        broker.partitions = Seats::default();
+        broker.partitions = MemberSet::default();
         broker.caught_up = caught_up;
         broker.log.clear();
         broker.turn(Life::Running, now);
@@ -221,7 +222,7 @@ impl World {
                 queue.synced = queue.replicas;
             }
         }
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Whether two nodes would form a cluster if both were running: they can reach each other and
@@ -238,11 +239,11 @@ impl World {
             return Verdict::Fails(trouble.line().to_owned());
         }
         let data = &host.broker.data;
-        let others = data.mates.without(Seats::only(at));
+        let others = data.known_members.without(MemberSet::only(at));
         if others.is_empty() || data.forced {
             return Verdict::Goes;
         }
-        let near: Seats = others
+        let near: MemberSet = others
             .iter()
             .filter(|other| self.reach(at, *other))
             .collect();
@@ -262,18 +263,21 @@ impl World {
                     && self.are_mates(at, *other)
             })
         };
-        let coming: Seats = near.iter().filter(comes).collect();
+        let coming: MemberSet = near.iter().filter(comes).collect();
         let waits = |line: String| Verdict::Waits(self.turned_away(at, others).unwrap_or(line));
         if self.release.is_khepri() {
             let mut up = coming;
             up.add(at);
-            return if data.mates.is_majority(up) {
+            return if data.known_members.is_majority(up) {
                 Verdict::Goes
             } else {
                 waits("Waiting for Khepri leader for 30000 ms, 9 retries left".to_owned())
             };
         }
-        let ran = data.ran.and(data.mates).without(Seats::only(at));
+        let ran = data
+            .last_running
+            .and(data.known_members)
+            .without(MemberSet::only(at));
         let missing = ran.without(coming);
         if missing.is_empty() || !coming.and(works).is_empty() {
             Verdict::Goes
@@ -283,7 +287,7 @@ impl World {
     }
 
     /// The line that a node logs if a peer runs with a different cookie.
-    fn turned_away(&self, at: usize, others: Seats) -> Option<String> {
+    fn turned_away(&self, at: usize, others: MemberSet) -> Option<String> {
         let own = self.host(at)?.cookie;
         let odd = |other: &usize| {
             self.host(*other).is_some_and(|host| {
@@ -296,7 +300,7 @@ impl World {
         ))
     }
 
-    fn waits_for(&self, missing: Seats) -> String {
+    fn waits_for(&self, missing: MemberSet) -> String {
         let names: Vec<String> = missing
             .iter()
             .filter_map(|other| Some(format!("'{}'", self.host(other)?.node)))
@@ -311,7 +315,7 @@ impl World {
         for at in self.works().iter() {
             let seen = self.seen_by(at);
             if let Some(host) = self.hosts.get_mut(at) {
-                host.broker.data.ran = seen;
+                host.broker.data.last_running = seen;
             }
         }
     }
@@ -321,7 +325,7 @@ impl World {
         let works = self.works();
         for host in &mut self.hosts {
             if host.broker.partitions.and(works).is_empty() {
-                host.broker.partitions = Seats::default();
+                host.broker.partitions = MemberSet::default();
             }
         }
     }
@@ -340,6 +344,6 @@ impl World {
                 }
             }
         }
-        self.stir();
+        self.schedule_placement();
     }
 }

@@ -1,7 +1,7 @@
 //! Owns a broker of the simulated cluster: the state of its service and its app, its data on disk,
 //! and its resource use. `boot` decides how a start continues.
 
-use super::Seats;
+use super::MemberSet;
 use rmqtop_model::NodeType;
 use std::time::Duration;
 
@@ -70,11 +70,11 @@ pub struct Data {
     /// The cluster it belongs to: 0 is the demo's; each blank node gets a new id.
     pub kin: u32,
     /// The members it knows, including itself.
-    pub mates: Seats,
+    pub known_members: MemberSet,
     /// Which of them are RAM members.
-    pub ram: Seats,
+    pub ram: MemberSet,
     /// The members it last saw running (`nodes_running_at_shutdown`).
-    pub ran: Seats,
+    pub last_running: MemberSet,
     /// It will not wait for peers at its next start.
     pub forced: bool,
     /// Whether the directory exists.
@@ -86,9 +86,9 @@ impl Data {
     pub fn blank(at: usize, kin: u32) -> Self {
         Self {
             kin,
-            mates: Seats::only(at),
-            ram: Seats::default(),
-            ran: Seats::only(at),
+            known_members: MemberSet::only(at),
+            ram: MemberSet::default(),
+            last_running: MemberSet::only(at),
             forced: false,
             is_there: true,
         }
@@ -129,7 +129,7 @@ pub struct Broker {
     /// The time at which its replicas are caught up.
     pub caught_up: Duration,
     /// The members it reports being partitioned from (Mnesia).
-    pub partitions: Seats,
+    pub partitions: MemberSet,
     /// The log lines from its latest start.
     pub log: Vec<String>,
 }
@@ -145,8 +145,8 @@ impl Broker {
             silent: None,
             drained: false,
             data: Data {
-                mates: Seats::first(of),
-                ran: Seats::first(of),
+                known_members: MemberSet::first(of),
+                last_running: MemberSet::first(of),
                 ..Data::blank(at, 0)
             },
             trouble: None,
@@ -157,7 +157,7 @@ impl Broker {
             disk_free: 18_931_265_536 - 4096 * 63 * at as u64,
             disk_limit: DISK_LIMIT,
             caught_up: Duration::ZERO,
-            partitions: Seats::default(),
+            partitions: MemberSet::default(),
             log: Vec::new(),
         }
     }

@@ -101,7 +101,7 @@ impl World {
             Change::EnableApi { .. }
             | Change::MakeUser { .. }
             | Change::Install { .. }
-            | Change::Firewall { .. } => self.takes(Reply::done()),
+            | Change::Firewall { .. } => self.ends_with(Reply::done()),
             Change::ForceStandalone { node, .. } => self.at_node(node, Self::stand_alone),
             Change::CopyData { dir, stamp, .. } => self.copy_data(on, dir, stamp),
             Change::SetAside { dir, stamp, .. } => self.set_aside(on, dir, stamp),
@@ -148,7 +148,7 @@ impl World {
     }
 
     /// Ends with this reply after the usual run time of a CLI tool.
-    pub(super) fn takes(&self, reply: Reply) -> Progress {
+    pub(super) fn ends_with(&self, reply: Reply) -> Progress {
         Progress::Waits(Awaited::Time(self.now + TOOL, reply))
     }
 
@@ -179,7 +179,7 @@ impl World {
 
     fn maintain(&mut self, at: usize, verb: UpgradeVerb) -> Progress {
         if !self.host(at).is_some_and(|host| host.broker.works()) {
-            return self.takes(self.no_node(at));
+            return self.ends_with(self.no_node(at));
         }
         if let Some(host) = self.hosts.get_mut(at) {
             host.broker.drained = verb == UpgradeVerb::Drain;
@@ -191,12 +191,12 @@ impl World {
             .iter_mut()
             .filter(|queue| queue.kind == Kind::Quorum);
         quorum.for_each(|queue| queue.lead(up));
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     fn manage_queues(&mut self, at: usize, verb: &QueuesVerb) -> Progress {
         if !self.host(at).is_some_and(|host| host.broker.works()) {
-            return self.takes(self.no_node(at));
+            return self.ends_with(self.no_node(at));
         }
         let members = self.seen_by(at);
         let place = |node: &NodeName| self.hosts.iter().position(|host| host.node == *node);
@@ -234,8 +234,8 @@ impl World {
             }
             queue.synced = queue.replicas;
         }
-        self.stir();
-        self.takes(Reply::done())
+        self.schedule_placement();
+        self.ends_with(Reply::done())
     }
 
     fn service(&mut self, on: usize, name: &ServiceName, verb: ServiceVerb) -> Progress {
@@ -257,7 +257,7 @@ impl World {
             | ServiceVerb::Reload
             | ServiceVerb::ReloadProcess => Unit::Active,
             // Every simulated service starts with its host.
-            ServiceVerb::Enable => return self.takes(Reply::done()),
+            ServiceVerb::Enable => return self.ends_with(Reply::done()),
         };
         let is_renewed = matches!(
             verb,
@@ -277,17 +277,17 @@ impl World {
             if starts {
                 balancer.read_config(&host.haproxy_cfg.lines, now);
             }
-            return self.takes(Reply::done());
+            return self.ends_with(Reply::done());
         }
         if *name == host.services.keepalived
             && let Some(keepalived) = &mut host.keepalived
         {
             keepalived.turn(unit);
             keepalived.read_config();
-            return self.takes(Reply::done());
+            return self.ends_with(Reply::done());
         }
         if *name == ServiceName::rsyslog() {
-            return self.takes(Reply::done());
+            return self.ends_with(Reply::done());
         }
         if *name != host.services.broker {
             let words = format!("Unit {name}.service not found.\n");
@@ -302,7 +302,7 @@ impl World {
         let now = self.now;
         let DrillVerb::Begin { fault, lasts, .. } = verb else {
             self.end_drill(on);
-            return self.takes(Reply::done());
+            return self.ends_with(Reply::done());
         };
         let second = Duration::from_secs(1);
         match fault {
@@ -316,7 +316,7 @@ impl World {
             ]),
         }
         self.schedule([(now + *lasts, Event::DrillEnds(on))]);
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     /// Ends a drill: restores HAProxy and keepalived on this host.
@@ -437,7 +437,7 @@ impl World {
 
     fn policies_changed(&mut self) {
         look::judge(self.queues.iter_mut(), &self.policies, self.release);
-        self.stir();
+        self.schedule_placement();
         self.move_queues();
     }
 

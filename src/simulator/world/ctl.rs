@@ -2,10 +2,10 @@
 //! refuses what a real broker would refuse, and commands in the wrong order do the same damage.
 
 use super::{
-    Awaited, By, Data, Life, MEMORY_LIMIT, PeerView, Progress, Release, Reply, Seats, World,
+    Awaited, By, Data, Life, MEMORY_LIMIT, MemberSet, PeerView, Progress, Release, Reply, World,
 };
 use rmqtop_commands::{CtlVerb, Forgotten};
-use rmqtop_model::{NodeName, NodeType};
+use rmqtop_model::{ClusterName, NodeName, NodeType};
 
 /// The exit status of `rabbitmqctl` for a failed check.
 const REFUSED: i32 = 70;
@@ -23,7 +23,7 @@ impl World {
             | CtlVerb::ForgetOfflineSparingStreams(Forgotten { gone }) => {
                 self.forget_offline(at, gone)
             }
-            _ if !has_runtime => self.takes(self.no_node(at)),
+            _ if !has_runtime => self.ends_with(self.no_node(at)),
             CtlVerb::StopApp => {
                 self.stop(at, By::Tool);
                 Progress::Waits(Awaited::Stop(at, By::Tool))
@@ -43,11 +43,11 @@ impl World {
             | CtlVerb::ChangeClusterNodeType { .. }
                 if life != Life::AppStopped =>
             {
-                self.takes(Reply::fails(REFUSED, NOT_STOPPED))
+                self.ends_with(Reply::fails(REFUSED, NOT_STOPPED))
             }
             CtlVerb::CloseConnections { count } => {
                 self.close_some(at, *count);
-                self.takes(Reply::done())
+                self.ends_with(Reply::done())
             }
             CtlVerb::SetMemoryWatermark { .. } | CtlVerb::SetDiskFreeLimit { .. } => {
                 self.limit(at, verb)
@@ -58,9 +58,9 @@ impl World {
             | CtlVerb::ClearPemCache
             | CtlVerb::AwaitCleanup
             | CtlVerb::ForgetQueues(_)
-            | CtlVerb::ShrinkStreams { .. } => self.takes(Reply::done()),
-            CtlVerb::GrowStreams { onto, .. } => self.set_vote(onto, Seats::remove),
-            CtlVerb::RemoveVotes(Forgotten { gone }) => self.set_vote(gone, Seats::add),
+            | CtlVerb::ShrinkStreams { .. } => self.ends_with(Reply::done()),
+            CtlVerb::GrowStreams { onto, .. } => self.set_vote(onto, MemberSet::remove),
+            CtlVerb::RemoveVotes(Forgotten { gone }) => self.set_vote(gone, MemberSet::add),
             CtlVerb::RemoveReplicas { off, which, .. } => self.remove_replicas(at, off, which),
             CtlVerb::RestoreReplicas { onto } => self.restore_replicas(onto),
             CtlVerb::Reset => self.reset(at),
@@ -71,24 +71,24 @@ impl World {
             CtlVerb::DropReplicas { lost } | CtlVerb::ForceReplicas { lost } => {
                 self.drop_replicas(at, lost, verb)
             }
-            CtlVerb::RegroupStore { survivors, .. } => self.regroup(self.seats_of(survivors)),
+            CtlVerb::RegroupStore { survivors, .. } => self.regroup(self.member_set(survivors)),
             CtlVerb::ChangeClusterNodeType { kind } => self.retype(at, *kind),
-            CtlVerb::SetClusterName { .. } if life != Life::Running => self.takes(self.no_node(at)),
-            CtlVerb::SetClusterName { name } => self.set_name(name.as_str()),
+            CtlVerb::SetClusterName { name } if life == Life::Running => self.set_name(name),
+            CtlVerb::SetClusterName { .. } => self.ends_with(self.no_node(at)),
         }
     }
 
-    fn set_name(&mut self, name: &str) -> Progress {
-        name.clone_into(&mut self.name);
-        self.takes(Reply::done())
+    fn set_name(&mut self, name: &ClusterName) -> Progress {
+        name.as_str().clone_into(&mut self.name);
+        self.ends_with(Reply::done())
     }
 
     /// Adds `node` to those without a vote in the stream coordinator, or removes it.
-    fn set_vote(&mut self, node: &NodeName, change: fn(&mut Seats, usize)) -> Progress {
+    fn set_vote(&mut self, node: &NodeName, change: fn(&mut MemberSet, usize)) -> Progress {
         if let Some(seat) = self.place_of(node) {
             change(&mut self.unseated, seat);
         }
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     /// Changes a broker's alarm limit. The default watermark is 60 percent of memory.
@@ -106,11 +106,11 @@ impl World {
                 host.broker.disk_limit = *bytes;
             }
         }
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     /// The running members that the stopped member at this index would contact.
-    fn mates_that_run(&self, at: usize) -> Seats {
+    fn mates_that_run(&self, at: usize) -> MemberSet {
         let runs = |other: &usize| {
             *other != at
                 && self.works().has(*other)
@@ -137,14 +137,14 @@ impl World {
             .filter(|(at, _)| *at != gone);
         for (_, host) in others.filter(|(_, host)| host.broker.data.kin == of) {
             let data = &mut host.broker.data;
-            data.mates.remove(gone);
+            data.known_members.remove(gone);
             data.ram.remove(gone);
-            data.ran.remove(gone);
+            data.last_running.remove(gone);
         }
         if of == 0 {
             self.forget_copies(gone);
         }
-        self.stir();
+        self.schedule_placement();
     }
 
     fn reset(&mut self, at: usize) -> Progress {
@@ -152,15 +152,15 @@ impl World {
         let Some(data) = data else {
             return Progress::Waits(Awaited::Nothing);
         };
-        let is_alone = data.mates.len() <= 1;
+        let is_alone = data.known_members.len() <= 1;
         if !is_alone && self.mates_that_run(at).is_empty() {
             let words = "Error:\n{:no_running_cluster_nodes, \"You cannot leave a cluster if no \
                          online nodes are present.\"}\n";
-            return self.takes(Reply::fails(REFUSED, words));
+            return self.ends_with(Reply::fails(REFUSED, words));
         }
         self.take_out(at, data.kin);
         self.blank(at);
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     fn join_and_start(&mut self, at: usize, to: &NodeName, kind: NodeType) -> Progress {
@@ -180,43 +180,43 @@ impl World {
             .filter(|to| self.works().has(*to) && self.reach(at, *to));
         let Some(target) = target else {
             let words = format!("Error:\nunable to connect to node '{to}': nodedown\n");
-            return self.takes(Reply::fails(69, words));
+            return self.ends_with(Reply::fails(69, words));
         };
         let known = self.host(target).map(|host| host.broker.data.clone());
         let Some(known) = known else {
             return Progress::Waits(Awaited::Nothing);
         };
-        if known.mates.has(at) && self.are_mates(at, target) {
+        if known.known_members.has(at) && self.are_mates(at, target) {
             let words =
                 "Error:\n{:already_member, \"The node is already a member of this cluster\"}\n";
-            return self.takes(Reply::fails(REFUSED, words));
+            return self.ends_with(Reply::fails(REFUSED, words));
         }
-        if known.mates.has(at) {
+        if known.known_members.has(at) {
             let words = "Error:\n{:inconsistent_cluster, \"the cluster still counts this node as a \
                          member: forget it there first\"}\n";
-            return self.takes(Reply::fails(REFUSED, words));
+            return self.ends_with(Reply::fails(REFUSED, words));
         }
-        let mut mates = known.mates;
-        mates.add(at);
-        for other in known.mates.iter() {
+        let mut known_members = known.known_members;
+        known_members.add(at);
+        for other in known.known_members.iter() {
             if let Some(host) = self.hosts.get_mut(other)
                 && host.broker.data.kin == known.kin
             {
-                host.broker.data.mates = mates;
+                host.broker.data.known_members = known_members;
             }
         }
         if let Some(host) = self.hosts.get_mut(at) {
             host.broker.data = Data {
                 kin: known.kin,
-                mates,
+                known_members,
                 ram: known.ram,
-                ran: known.ran,
+                last_running: known.last_running,
                 ..Data::blank(at, known.kin)
             };
         }
         self.type_as(at, kind);
-        self.stir();
-        self.takes(Reply::done())
+        self.schedule_placement();
+        self.ends_with(Reply::done())
     }
 
     pub(super) fn type_as(&mut self, at: usize, kind: NodeType) {
@@ -234,16 +234,16 @@ impl World {
     fn retype(&mut self, at: usize, kind: NodeType) -> Progress {
         if self.mates_that_run(at).is_empty() {
             let words = "Error:\nNo online cluster nodes are known\n";
-            return self.takes(Reply::fails(REFUSED, words));
+            return self.ends_with(Reply::fails(REFUSED, words));
         }
         self.type_as(at, kind);
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     fn forget(&mut self, by: usize, gone: &NodeName) -> Progress {
         let works = self.works().has(by);
         let (Some(place), true) = (self.place_of(gone), works) else {
-            return self.takes(self.no_node(by));
+            return self.ends_with(self.no_node(by));
         };
         let refusal = match self.sees(by, place) {
             None => Some("The node selected is not in the cluster.".to_owned()),
@@ -253,39 +253,39 @@ impl World {
             Some(PeerView::Away) => None,
         };
         if let Some(words) = refusal {
-            return self.takes(Reply::fails(REFUSED, format!("Error:\n{words}\n")));
+            return self.ends_with(Reply::fails(REFUSED, format!("Error:\n{words}\n")));
         }
         let kin = self.host(by).map_or(0, |host| host.broker.data.kin);
         self.take_out(place, kin);
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     /// Edits the survivor's data while its Erlang VM is down; not supported on Khepri.
     fn forget_offline(&mut self, at: usize, gone: &NodeName) -> Progress {
         if self.release.is_khepri() {
-            return self.takes(Reply::fails(69, "Error:\n:not_supported\n"));
+            return self.ends_with(Reply::fails(69, "Error:\n:not_supported\n"));
         }
         let is_up = self.host(at).is_some_and(|host| host.broker.has_runtime());
         let Some(place) = self.place_of(gone).filter(|_| !is_up) else {
             let words = "Error:\nthis command requires the target node to be stopped\n";
-            return self.takes(Reply::fails(REFUSED, words));
+            return self.ends_with(Reply::fails(REFUSED, words));
         };
         if let Some(host) = self.hosts.get_mut(at) {
             let data = &mut host.broker.data;
-            data.mates.remove(place);
-            data.ran.remove(place);
+            data.known_members.remove(place);
+            data.last_running.remove(place);
             data.forced = true;
         }
         self.forget_copies(place);
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     /// Removes all other members, so that the node continues alone.
     pub(super) fn stand_alone(&mut self, at: usize) -> Progress {
         let has_runtime = self.host(at).is_some_and(|host| host.broker.has_runtime());
         if !has_runtime {
-            return self.takes(self.no_node(at));
+            return self.ends_with(self.no_node(at));
         }
-        self.regroup(Seats::only(at))
+        self.regroup(MemberSet::only(at))
     }
 }

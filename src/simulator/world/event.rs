@@ -120,7 +120,7 @@ impl World {
             Event::Scripts(script, weight) => self.turn_scripts(script, weight),
             Event::Air(air) => self.air = air,
         }
-        self.stir();
+        self.schedule_placement();
     }
 
     fn bypass(&mut self, on: usize, count: usize) {

@@ -1,7 +1,7 @@
 //! Owns the contents of peeked messages, since the simulated queues only count theirs. A given
 //! message in a queue always has the same contents.
 
-use super::{DEAD, Kind, Progress, Queue, Reply, Seats, World};
+use super::{DEAD, Kind, MemberSet, Progress, Queue, Reply, World};
 use rmqtop_commands::messages::replayed;
 use rmqtop_commands::{Destination, MessageCall, MessageImport, MessageLook, MessageMove, Outlet};
 use rmqtop_model::{Body, Death, Message, MessageDigest, QueueName, Shown, Unjudged};
@@ -78,7 +78,7 @@ impl World {
         } else {
             Kind::Quorum
         };
-        let mut queue = Queue::new(name, kind, 0, Seats::only(0));
+        let mut queue = Queue::new(name, kind, 0, MemberSet::only(0));
         queue.consumers = 0;
         self.arguments.insert(queue.name.clone(), arguments.clone());
         self.queues.push(queue);

@@ -1,7 +1,7 @@
 //! Owns the logs of the simulated programs: one line for each change since the last tick, worded as
 //! in the real logs.
 
-use super::{AGE, BACKEND, Host, Life, Met, Power, Seats, Unit, World};
+use super::{AGE, BACKEND, Host, Life, MemberSet, Met, Power, Unit, World};
 use rmqtop_model::{Level, Program};
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ pub(super) struct LogBook {
 struct Seen {
     life: Option<Life>,
     start: Option<String>,
-    works: Seats,
+    works: MemberSet,
     memory: bool,
     disk: bool,
     haproxy: Option<Unit>,
@@ -48,7 +48,7 @@ struct Seen {
 }
 
 impl Seen {
-    fn of(host: &Host, works: Seats) -> Self {
+    fn of(host: &Host, works: MemberSet) -> Self {
         let balancer = host.balancer.as_ref();
         let servers = balancer.into_iter().flat_map(|it| &it.servers);
         Self {

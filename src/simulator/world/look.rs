@@ -3,7 +3,7 @@
 
 use super::queue::Eager;
 use super::{
-    Balancer, Client, Host, InstanceState, Kind, Power, Queue, Release, Seats, Unit, World,
+    Balancer, Client, Host, InstanceState, Kind, MemberSet, Power, Queue, Release, Unit, World,
 };
 use crate::world;
 use rmqtop_forecast::Ready;
@@ -105,7 +105,7 @@ impl World {
     }
 
     /// Working brokers, of any cluster.
-    pub fn works(&self) -> Seats {
+    pub fn works(&self) -> MemberSet {
         let works =
             |at: &usize| self.is_on(*at) && self.host(*at).is_some_and(|h| h.broker.works());
         self.places().filter(works).collect()
@@ -154,12 +154,12 @@ impl World {
             return false;
         };
         let (one, other) = (&one.broker.data, &other.broker.data);
-        one.kin == other.kin && one.mates.has(b) && other.mates.has(a)
+        one.kin == other.kin && one.known_members.has(b) && other.known_members.has(a)
     }
 
     /// How member `viewer` sees `other`; `None` if that is not a member of its cluster.
     pub fn sees(&self, viewer: usize, other: usize) -> Option<PeerView> {
-        let listed = self.host(viewer)?.broker.data.mates.has(other);
+        let listed = self.host(viewer)?.broker.data.known_members.has(other);
         let works = self.works();
         let runs = works.has(other) && self.reach(viewer, other) || self.is_awaited(other);
         // Mnesia keeps the sides of a partition apart even after the network heals.
@@ -186,14 +186,14 @@ impl World {
     }
 
     /// All members that `viewer` sees running, including itself.
-    pub fn seen_by(&self, viewer: usize) -> Seats {
+    pub fn seen_by(&self, viewer: usize) -> MemberSet {
         let runs = |at: &usize| self.sees(viewer, *at) == Some(PeerView::Running);
         self.places().filter(runs).collect()
     }
 
     /// The members of the demo's cluster that can lead queues: the largest connected group, minus
     /// drained members.
-    pub fn leading(&self) -> Seats {
+    pub fn leading(&self) -> MemberSet {
         let is_kin = |at: &usize| self.host(*at).is_some_and(|h| h.broker.data.kin == 0);
         let parts = self
             .works()
@@ -206,19 +206,19 @@ impl World {
 
     /// Members in maintenance mode: they lead no queues, and their replicas of quorum queues are
     /// stopped.
-    pub fn drained(&self) -> Seats {
+    pub fn drained(&self) -> MemberSet {
         let drained = |at: &usize| self.host(*at).is_some_and(|host| host.broker.drained);
         self.places().filter(drained).collect()
     }
 
     /// Replicas that have caught up, as `viewer` sees them.
-    pub fn current_for(&self, viewer: usize) -> Seats {
+    pub fn current_for(&self, viewer: usize) -> MemberSet {
         let seen = self.seen_by(viewer);
         let is_new = |at: &usize| {
             self.host(*at)
                 .is_some_and(|h| h.broker.caught_up > self.now)
         };
-        let behind: Seats = seen.iter().filter(is_new).collect();
+        let behind: MemberSet = seen.iter().filter(is_new).collect();
         seen.without(behind)
     }
 
@@ -435,11 +435,11 @@ impl Mirroring {
     }
 
     /// The members that should hold a copy of a queue, given the working members.
-    pub(super) fn places(self, queue: &Queue, works: Seats) -> Seats {
+    pub(super) fn places(self, queue: &Queue, works: MemberSet) -> MemberSet {
         let Some(count) = self.count else {
             return works;
         };
-        let mut kept = Seats::only(queue.leader);
+        let mut kept = MemberSet::only(queue.leader);
         for at in queue.replicas.and(works).iter().chain(works.iter()) {
             if kept.len() < count {
                 kept.add(at);

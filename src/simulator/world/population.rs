@@ -1,7 +1,7 @@
 //! The queues that the simulated cluster starts with, and their turnover.
 
 use super::look::{self, Mirroring};
-use super::{DEAD, Kind, Queue, Seats, World};
+use super::{DEAD, Kind, MemberSet, Queue, World};
 use rmqtop_model::{Definition, NodeType, Shown};
 use std::borrow::Cow;
 
@@ -23,7 +23,7 @@ impl World {
         for queue in self.queues.iter_mut().skip(known) {
             queue.synced = queue.replicas;
         }
-        self.stir();
+        self.schedule_placement();
     }
 
     /// The `n`-th initial queue: mostly quorum queues, some with a single copy.
@@ -51,8 +51,8 @@ impl World {
             Kind::Quorum
         };
         let replicas = match kind {
-            Kind::Quorum => Seats::first(members),
-            Kind::Classic => Seats::only(leader),
+            Kind::Quorum => MemberSet::first(members),
+            Kind::Classic => MemberSet::only(leader),
         };
         let mut queue = Queue::new(&name, kind, leader, replicas);
         // Without clients there are no messages.
@@ -69,7 +69,7 @@ impl World {
 
     /// Adds what a real site has besides its work queues: a stream, and a family of queues with generated names.
     pub fn furnish(&mut self) {
-        let everywhere = Seats::first(self.hosts.len());
+        let everywhere = MemberSet::first(self.hosts.len());
         let mut stream = Queue::new("clicks", Kind::Quorum, 0, everywhere);
         stream.is_stream = true;
         stream.consumers = 2;
@@ -87,7 +87,7 @@ impl World {
             ));
         }
         look::judge(self.queues.iter_mut(), &self.policies, self.release);
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Leaves only replicated queues, empty and without limits, so that no member has anything to lose.
@@ -99,12 +99,12 @@ impl World {
         }
         look::judge(self.queues.iter_mut(), &self.policies, self.release);
         self.clients.clear();
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Declares a durable classic queue with these messages on one member, as an application would.
     pub fn declare_on(&mut self, at: usize, name: &str, messages: u64) {
-        let mut queue = Queue::new(name, Kind::Classic, at, Seats::only(at));
+        let mut queue = Queue::new(name, Kind::Classic, at, MemberSet::only(at));
         (queue.messages, queue.consumers) = (messages, 0);
         self.add_queue(queue);
     }
@@ -113,15 +113,15 @@ impl World {
     pub fn add_queue(&mut self, mut queue: Queue) {
         look::judge(std::iter::once(&mut queue), &self.policies, self.release);
         self.queues.push(queue);
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Declares a stream with one replica, on this member.
     pub fn declare_stream_on(&mut self, at: usize, name: &str) {
-        let mut stream = Queue::new(name, Kind::Quorum, at, Seats::only(at));
+        let mut stream = Queue::new(name, Kind::Quorum, at, MemberSet::only(at));
         stream.is_stream = true;
         self.queues.push(stream);
-        self.stir();
+        self.schedule_placement();
     }
 
     /// Mirrors every queue and makes the last member a RAM node, as the article does, where the release allows it.

@@ -1,6 +1,6 @@
 //! Owns the queues of the simulated cluster: leaders, replicas, mirrors, and messages.
 
-use super::Seats;
+use super::MemberSet;
 use rmqtop_model::{QueueName, QueueType};
 
 /// The type of a queue.
@@ -54,9 +54,9 @@ pub struct Queue {
     /// The leader; for a classic queue, its home node.
     pub leader: usize,
     /// The members with a copy: the leader and its replicas or mirrors.
-    pub replicas: Seats,
+    pub replicas: MemberSet,
     /// Members with a complete copy, including the leader.
-    pub synced: Seats,
+    pub synced: MemberSet,
     /// How many of its oldest messages the youngest mirror lacks.
     missed: u64,
     /// Messages in it.
@@ -73,14 +73,14 @@ pub struct Queue {
     /// The index of its effective policy.
     pub(super) rule: Option<u16>,
     /// The members whose replica has crashed.
-    pub(super) damaged: Seats,
+    pub(super) damaged: MemberSet,
     /// The members from which a repair has removed it.
-    pub(super) owed: Seats,
+    pub(super) owed: MemberSet,
 }
 
 impl Queue {
     /// A queue on `leader`; a quorum queue also has `replicas`.
-    pub fn new(name: &str, kind: Kind, leader: usize, replicas: Seats) -> Self {
+    pub fn new(name: &str, kind: Kind, leader: usize, replicas: MemberSet) -> Self {
         Self {
             name: QueueName::new(name),
             kind,
@@ -95,8 +95,8 @@ impl Queue {
             is_poisoned: false,
             is_stream: false,
             rule: None,
-            damaged: Seats::default(),
-            owed: Seats::default(),
+            damaged: MemberSet::default(),
+            owed: MemberSet::default(),
         }
     }
 
@@ -124,7 +124,7 @@ impl Queue {
     }
 
     /// The replicas that can serve it when the members in `up` are working.
-    pub fn online(&self, up: Seats) -> Seats {
+    pub fn online(&self, up: MemberSet) -> MemberSet {
         match self.kind {
             Kind::Quorum => self.replicas.and(up).without(self.damaged),
             Kind::Classic => self.replicas.and(self.synced).and(up),
@@ -132,7 +132,7 @@ impl Queue {
     }
 
     /// Whether clients can use it when the members in `up` are working.
-    pub fn is_served(&self, up: Seats) -> bool {
+    pub fn is_served(&self, up: MemberSet) -> bool {
         match self.kind {
             Kind::Quorum => self.replicas.is_majority(self.online(up)),
             Kind::Classic => up.has(self.leader),
@@ -140,7 +140,7 @@ impl Queue {
     }
 
     /// Drops what does not outlive the members that are not in `works`; returns whether the queue remains.
-    pub(super) fn outlive(&mut self, works: Seats) -> bool {
+    pub(super) fn outlive(&mut self, works: MemberSet) -> bool {
         match self.lifetime {
             Lifetime::Durable => true,
             Lifetime::AutoDelete(consumer_on) => works.has(consumer_on),
@@ -155,7 +155,7 @@ impl Queue {
     }
 
     /// Moves leadership off a failed member, if another replica can take over.
-    pub(super) fn lead(&mut self, up: Seats) {
+    pub(super) fn lead(&mut self, up: MemberSet) {
         if up.without(self.damaged).has(self.leader) {
             return;
         }
@@ -170,7 +170,7 @@ impl Queue {
     }
 
     /// Sets its mirrors to `wanted`; a new mirror is empty until it is synchronised.
-    pub(super) fn mirror(&mut self, wanted: Seats, is_eager: Eager) {
+    pub(super) fn mirror(&mut self, wanted: MemberSet, is_eager: Eager) {
         for new in wanted.iter() {
             if !self.replicas.has(new) {
                 self.empty_mirror(new);

@@ -44,7 +44,7 @@ impl World {
             return Err((400, words));
         }
         self.queues.remove(at);
-        self.stir();
+        self.schedule_placement();
         Ok(())
     }
 }

@@ -62,7 +62,7 @@ impl World {
         which: &ReplicaChoice,
     ) -> Progress {
         let Some(at) = self.place_of(off) else {
-            return self.takes(self.no_node(by));
+            return self.ends_with(self.no_node(by));
         };
         let mut others = self.seen_by(by).without(self.drained());
         others.remove(at);
@@ -80,27 +80,27 @@ impl World {
             .iter()
             .any(|it| is_chosen(it) && !it.is_served(others))
         {
-            return self.takes(Reply::fails(70, "Error:\n{:no_majority_elsewhere, []}\n"));
+            return self.ends_with(Reply::fails(70, "Error:\n{:no_majority_elsewhere, []}\n"));
         }
         for queue in self.queues.iter_mut().filter(|it| is_chosen(it)) {
             queue.lose(at);
             queue.owed.add(at);
         }
-        self.stir();
-        self.takes(Reply::done())
+        self.schedule_placement();
+        self.ends_with(Reply::done())
     }
 
     pub(super) fn restore_replicas(&mut self, onto: &NodeName) -> Progress {
         let Some(at) = self.place_of(onto).filter(|at| self.works().has(*at)) else {
-            return self.takes(Reply::fails(70, "Error:\n{:error, :node_not_running}\n"));
+            return self.ends_with(Reply::fails(70, "Error:\n{:error, :node_not_running}\n"));
         };
         for queue in self.queues.iter_mut().filter(|it| it.owed.has(at)) {
             queue.owed.remove(at);
             queue.replicas.add(at);
             queue.synced.add(at);
         }
-        self.stir();
-        self.takes(Reply::done())
+        self.schedule_placement();
+        self.ends_with(Reply::done())
     }
 
     pub(super) fn set_aside(&mut self, on: usize, dir: &DataPath, stamp: &Stamp) -> Progress {

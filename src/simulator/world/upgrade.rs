@@ -1,7 +1,7 @@
 //! Migrations and upgrades in the simulated cluster. An upgraded broker reports its new version, and
 //! behaves as before.
 
-use super::{Kind, Progress, Reply, Seats, World, look};
+use super::{Kind, MemberSet, Progress, Reply, World, look};
 use rmqtop_commands::{Change, Migration, ReleaseChange, ReleaseVerb, ServiceVerb};
 use rmqtop_model::{Encoded, IntoTree, QueueName};
 use serde_json::json;
@@ -46,21 +46,21 @@ impl World {
         if let Some(host) = self.hosts.get_mut(on) {
             host.aside.push(path);
         }
-        self.takes(Reply::done())
+        self.ends_with(Reply::done())
     }
 
     pub(crate) fn set_queue_kinds(&mut self, kind: Kind, is_meant: impl Fn(&QueueName) -> bool) {
         for queue in self.queues.iter_mut().filter(|it| is_meant(&it.name)) {
             let is_alone = kind == Kind::Classic && !self.release.has_mirrors();
             let replicas = if is_alone {
-                Seats::only(queue.leader)
+                MemberSet::only(queue.leader)
             } else {
-                Seats::first(self.hosts.len())
+                MemberSet::first(self.hosts.len())
             };
             (queue.kind, queue.replicas, queue.synced) = (kind, replicas, replicas);
         }
         look::judge(self.queues.iter_mut(), &self.policies, self.release);
-        self.stir();
+        self.schedule_placement();
     }
 
     pub(crate) fn declarations(&self) -> Reply {
@@ -85,7 +85,7 @@ impl World {
         let redeclared = call.queues.iter().filter(|_| call.redeclares);
         self.arguments
             .extend(redeclared.map(|it| (it.name.clone(), json!(it.arguments))));
-        self.takes(Reply::says(
+        self.ends_with(Reply::says(
             names
                 .into_iter()
                 .map(|it| call.finished(it))

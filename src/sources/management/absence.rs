@@ -3,7 +3,7 @@
 use super::Api;
 use crate::http::Answer;
 use reqwest::StatusCode;
-use rmqtop_connections::http::proxy;
+use rmqtop_connections::http::reverse_proxy;
 use rmqtop_model::{FailureKind, HostName, SourceFailure};
 
 impl Api {
@@ -28,19 +28,19 @@ impl Api {
         };
         // An empty page may be that of a list which this release lacks.
         let is_lacking = answer.body.is_empty() && !path.starts_with("queues/");
-        if is_absent && !is_lacking && !proxy::is_brokers_404(&answer.body) {
-            return blame(proxy::FOREIGN_404);
+        if is_absent && !is_lacking && !reverse_proxy::is_brokers_404(&answer.body) {
+            return blame(reverse_proxy::FOREIGN_404);
         }
         // Decoded, a slash in a name leads to another page, which may well exist.
         let has_slash_in_name = path
             .splitn(3, '/')
             .nth(2)
-            .is_some_and(proxy::has_encoded_slash);
+            .is_some_and(reverse_proxy::has_encoded_slash);
         let is_missed = is_absent || answer.status == StatusCode::METHOD_NOT_ALLOWED;
-        if has_slash_in_name || (is_missed && proxy::has_encoded_slash(path)) {
-            let probed = Box::pin(self.get_unchecked(host, proxy::SLASH_PROBE)).await?;
-            if proxy::decodes_slashes(&probed.body) {
-                return blame(proxy::DECODES_SLASHES);
+        if has_slash_in_name || (is_missed && reverse_proxy::has_encoded_slash(path)) {
+            let probed = Box::pin(self.get_unchecked(host, reverse_proxy::SLASH_PROBE)).await?;
+            if reverse_proxy::decodes_slashes(&probed.body) {
+                return blame(reverse_proxy::DECODES_SLASHES);
             }
         }
         Ok(answer)

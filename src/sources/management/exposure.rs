@@ -1,21 +1,22 @@
-//! The queries for the side effects of a plan: all queues as they were declared, their consumers, and
-//! what they hold. Only the last costs the broker much.
+//! Reads an `Exposure`: the queues, clients and messages that a disruptive plan could harm. The planner calls only the
+//! `add_` methods that its steps need, because the counts and the statistics cost the broker much.
+
+mod redeliveries;
 
 use super::lists::{MIRRORS, PLAIN, count};
 use super::wire::{self, text_at};
 use super::{Api, CLUSTER_NAME, ClusterView, expect_ok, gaps, parse_aside, rows, tags};
 use crate::http::Answer;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join};
 use reqwest::StatusCode;
 use rmqtop_commands::broker::api::encoded;
 use rmqtop_forecast::{Contents, Risk};
-use rmqtop_model::queues::exposure::USUAL_DELIVERY_LIMIT;
 use rmqtop_model::{
     Ends, ExposedClient, ExposedQueue, ExposedSubscription, Exposure, FailureKind, HostName,
     NodeName, QueueFigures, QueueId, QueueName, Shown, SourceFailure, SourceKind, VhostName,
 };
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::time::timeout;
 
@@ -27,10 +28,6 @@ const COUNTS: &str = "queues?disable_stats=true&enable_queue_totals=true&columns
     messages_ready,messages_unacknowledged";
 const STATISTICS: &str = "queues?columns=vhost,name,type,messages,messages_persistent,message_bytes,\
     consumers,message_stats.ack_details";
-const REDELIVERIES: &str = "queues?columns=vhost,name,message_stats.redeliver";
-/// Longer than the 30 minutes for which the broker lets a consumer hold a message by default.
-const PAST_REDELIVERIES: &str =
-    "columns=message_stats.redeliver_details&msg_rates_age=2400&msg_rates_incr=60";
 /// How many queues are asked one by one.
 const SINGLY: usize = 50;
 /// How many of them at once.
@@ -109,32 +106,42 @@ impl ExposureReader {
         })
     }
 
-    /// Adds the consumers, the connections of shovels, and the cluster's name.
+    /// Adds the consumers, the connections, and the cluster's name. If only the name fails, the rest is still added.
     pub async fn add_clients(&self, exposure: &mut Exposure) -> Result<(), SourceFailure> {
-        let (clients, name) = tokio::join!(
-            async {
-                tokio::try_join!(
-                    self.rows(CONSUMERS, subscription),
-                    self.rows(CONNECTIONS, |row| Some((
-                        shovel_connection(row),
-                        text_at(row, "/vhost")
-                            .map(|vhost| (VhostName(vhost), client(row, "/name")))
-                    )))
-                )
-            },
-            self.get(CLUSTER_NAME)
+        let clients = try_join(
+            self.rows(CONSUMERS, subscription),
+            self.rows(CONNECTIONS, connection),
         );
-        let name = name.and_then(|answer| wire::whole::<Value>(&answer));
-        exposure.cluster_name = name.as_ref().ok().and_then(|row| text_at(row, "/name"));
+        let (clients, name) = tokio::join!(clients, self.cluster_name());
+        exposure.cluster_name = name.as_ref().ok().cloned().flatten();
         let (consumers, connections) = clients?;
         let by_queue = exposure.consumers.insert(BTreeMap::new());
         for (queue, consumer) in consumers {
             by_queue.entry(queue).or_default().push(consumer);
         }
-        let (shovels, all): (Vec<_>, Vec<_>) = connections.into_iter().unzip();
-        exposure.shovel_connections = shovels.into_iter().flatten().collect();
-        exposure.connections = all.into_iter().flatten().collect();
+        exposure.shovel_connections.clear();
+        exposure.connections.clear();
+        for Connection {
+            vhost,
+            shovel,
+            client,
+        } in connections
+        {
+            if let Some(shovel) = shovel {
+                exposure
+                    .shovel_connections
+                    .extend([(shovel, client.clone())]);
+            }
+            if let Some(vhost) = vhost {
+                exposure.connections.extend([(vhost, client)]);
+            }
+        }
         name.map(drop)
+    }
+
+    async fn cluster_name(&self) -> Result<Option<Shown>, SourceFailure> {
+        let row: Value = wire::whole(&self.get(CLUSTER_NAME).await?)?;
+        Ok(text_at(&row, "/name"))
     }
 
     /// Adds the virtual hosts that have auto-delete exchanges.
@@ -209,49 +216,6 @@ impl ExposureReader {
         outcome
     }
 
-    /// Adds those of `queues` whose statistics prove that no held message is at its delivery limit. A reading that
-    /// fails proves nothing, so its queues stay at risk.
-    pub async fn add_redeliveries(&self, exposure: &mut Exposure, queues: &BTreeSet<QueueId>) {
-        let rows = self.rows(REDELIVERIES, |row| {
-            let id = (
-                VhostName(text_at(row, "/vhost")?),
-                QueueName(text_at(row, "/name")?),
-            );
-            Some((id, Redeliveries::of(row)))
-        });
-        let mut few = Vec::new();
-        for (id, redeliveries) in rows.await.into_iter().flatten() {
-            match redeliveries {
-                Redeliveries::Harmless => exposure.rarely_redelivering.extend([id]),
-                Redeliveries::Few(total) if queues.contains(&id) => few.push((id, total)),
-                Redeliveries::Few(_) | Redeliveries::Unproved => {}
-            }
-        }
-        if few.is_empty() {
-            return;
-        }
-        // The statistics go on calling a queue empty for some seconds, so it is asked itself.
-        let counts = self.counts().await.unwrap_or_default();
-        let is_empty = |id: &QueueId| {
-            let counted = counts.get(id);
-            counted.is_some_and(|it| it.report.figures.messages == Some(0))
-        };
-        let (empty, mut few): (Vec<_>, Vec<_>) = few.into_iter().partition(|(id, _)| is_empty(id));
-        exposure
-            .rarely_redelivering
-            .extend(empty.into_iter().map(|(id, _)| id));
-        let settled = async |(id, total): &(QueueId, u64)| {
-            let row = self.queue(&self.host, id, PAST_REDELIVERIES).await.ok()?;
-            has_stood_at(&row, *total).then(|| id.clone())
-        };
-        few.truncate(SINGLY);
-        for some in few.chunks(AT_ONCE) {
-            let asking: Vec<_> = some.iter().map(&settled).collect();
-            let found = join_all(asking).await.into_iter().flatten();
-            exposure.rarely_redelivering.extend(found);
-        }
-    }
-
     /// What each queue says that it holds now. It fails if a member is slow to ask them.
     pub async fn counts(&self) -> Result<BTreeMap<QueueId, ExposedQueue>, SourceFailure> {
         self.promptly(COUNTS, self.list(COUNTS)).await
@@ -290,54 +254,22 @@ impl ExposureReader {
         for (id, counted) in counts {
             let sampled = statistics.as_ref().ok().and_then(|all| all.get(&id));
             if let Some(queue) = exposure.queues.get_mut(&id) {
-                update(queue, counted.report.figures, sampled.unwrap_or(&unsampled));
+                merge_figures(queue, counted.report.figures, sampled.unwrap_or(&unsampled));
             }
         }
         statistics.map(drop)
     }
 }
 
-/// What the count of a queue's redeliveries says about the messages that its consumers hold.
-///
-/// Each member counts for its own clients, and starts from zero with its app. So a low count does not bound how often
-/// a message has come back. It does include the last delivery of each held message, because the holder's member has
-/// run since.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Redeliveries {
-    /// Every held message is at its first delivery.
-    Harmless,
-    /// Harmless too, if the queue is empty or all of them are older than any held message.
-    Few(u64),
-    Unproved,
-}
-
-impl Redeliveries {
-    fn of(row: &Value) -> Self {
-        let count = row.pointer("/message_stats/redeliver");
-        match count.and_then(Value::as_u64) {
-            Some(USUAL_DELIVERY_LIMIT..) | None => Self::Unproved,
-            Some(0) => Self::Harmless,
-            Some(few) => Self::Few(few),
-        }
-    }
-}
-
-/// Whether the count of redeliveries was `total` in every sample. The broker gives 0 for the time before a count began.
-fn has_stood_at(row: &Value, total: u64) -> bool {
-    let samples = row.pointer("/message_stats/redeliver_details/samples");
-    samples.and_then(Value::as_array).is_some_and(|samples| {
-        let is_total = |sample: &Value| sample.get("sample").and_then(Value::as_u64) == Some(total);
-        samples.len() > 1 && samples.iter().all(is_total)
-    })
-}
-
-fn update(queue: &mut ExposedQueue, counted: QueueFigures, sampled: &ExposedQueue) {
+/// Gives `queue` its current counts, and estimates what only the statistics know: bytes, and transient messages.
+/// `sampled` is the queue in those statistics, which may be some seconds old.
+fn merge_figures(queue: &mut ExposedQueue, counted: QueueFigures, sampled: &ExposedQueue) {
     let figures = sampled.report.figures;
     queue.report.acknowledged = sampled.report.acknowledged;
     queue.report.figures = QueueFigures {
         bytes: counted
             .messages
-            .and_then(|it| Contents(figures).all().part(it).bytes),
+            .and_then(|messages| Contents(figures).all().part(messages).bytes),
         consumers: figures.consumers,
         ..counted
     };
@@ -352,19 +284,20 @@ fn update(queue: &mut ExposedQueue, counted: QueueFigures, sampled: &ExposedQueu
     } else {
         sampled.transient.min(messages.saturating_sub(persistent))
     };
+    // If more messages are newer than the sample than it had persistent ones, it says too little about them.
     let newer = messages.saturating_sub(persistent.saturating_add(queue.transient));
     queue.unsampled = if newer > persistent { newer } else { 0 };
 }
 
 fn client(row: &Value, name: &str) -> ExposedClient {
     let known =
-        |pointer: &str| text_at(row, pointer).filter(|it| !matches!(it.raw(), "" | "unknown"));
+        |pointer: &str| text_at(row, pointer).filter(|text| !matches!(text.raw(), "" | "unknown"));
     let name = known(name);
     ExposedClient {
-        ends: name.as_ref().and_then(|it| Ends::from_name(it.raw())),
+        ends: name.as_ref().and_then(|name| Ends::from_name(name.raw())),
         user: known("/user"),
         vhost: known("/vhost").map(VhostName),
-        node: known("/node").and_then(|it| NodeName::parse(it.raw()).ok()),
+        node: known("/node").and_then(|node| NodeName::parse(node.raw()).ok()),
         name,
     }
 }
@@ -379,7 +312,7 @@ fn subscription(row: &Value) -> Option<(QueueId, ExposedSubscription)> {
             vhost: Some(queue.0.clone()),
             ..row
                 .get("channel_details")
-                .map_or_default(|it| client(it, "/connection_name"))
+                .map_or_default(|channel| client(channel, "/connection_name"))
         },
         ends_on_failover: row.pointer("/arguments/x-cancel-on-ha-failover")
             == Some(&Value::Bool(true)),
@@ -388,12 +321,26 @@ fn subscription(row: &Value) -> Option<(QueueId, ExposedSubscription)> {
     Some((queue, consumer))
 }
 
-fn shovel_connection(row: &Value) -> Option<(Shown, ExposedClient)> {
-    let given = row
-        .pointer("/client_properties/connection_name")?
-        .as_str()?;
-    Some((
-        Shown::new(given.strip_prefix("Shovel ")?),
-        client(row, "/name"),
-    ))
+struct Connection {
+    vhost: Option<VhostName>,
+    /// The name of the shovel that has opened it.
+    shovel: Option<Shown>,
+    client: ExposedClient,
+}
+
+#[expect(
+    clippy::unnecessary_wraps,
+    reason = "`rows` takes parsers that may fail"
+)]
+fn connection(row: &Value) -> Option<Connection> {
+    let label = row
+        .pointer("/client_properties/connection_name")
+        .and_then(Value::as_str);
+    Some(Connection {
+        vhost: text_at(row, "/vhost").map(VhostName),
+        shovel: label
+            .and_then(|label| label.strip_prefix("Shovel "))
+            .map(Shown::new),
+        client: client(row, "/name"),
+    })
 }

@@ -3,7 +3,7 @@
 use super::cluster::OneThing;
 use super::{Api, expect_ok};
 use reqwest::StatusCode;
-use rmqtop_connections::http::proxy;
+use rmqtop_connections::http::reverse_proxy;
 use rmqtop_model::text::secrets;
 use rmqtop_model::{
     FailureKind, HostName, ObjectQuery, ObjectReport, Payload, SourceFailure, SourceKind, Subject,
@@ -19,7 +19,7 @@ impl OneThing for ObjectQuery {
 
     async fn ask(&self, api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
         let answer = api.get(host, &self.path).await?;
-        if answer.status == StatusCode::NOT_FOUND && proxy::is_brokers_404(&answer.body) {
+        if answer.status == StatusCode::NOT_FOUND && reverse_proxy::is_brokers_404(&answer.body) {
             return Ok(Payload::Object(ObjectReport { rows: None }));
         }
         let objects = match serde_json::from_str(&expect_ok(answer)?.body) {

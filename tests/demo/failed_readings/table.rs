@@ -6,7 +6,9 @@ use rmqtop_cli::Demo;
 use rmqtop_executor::Engine;
 use rmqtop_model::{Mode, RunId};
 use rmqtop_runbooks::{Action, Consent, RunEventKind, RunOutcome};
-use rmqtop_simulator::{Event, Kind, Lifetime, Queue, Release, Scenario, Seats, Size, Unit, World};
+use rmqtop_simulator::{
+    Event, Kind, Lifetime, MemberSet, Queue, Release, Scenario, Size, Unit, World,
+};
 use std::time::Duration;
 
 /// The queue whose messages are at stake.
@@ -175,7 +177,7 @@ fn add_hazard(world: &mut World, hazard: &str) {
 }
 
 fn add_backlog(world: &mut World, lifetime: Lifetime) {
-    let mut queue = Queue::new(BACKLOG, Kind::Classic, THIRD, Seats::only(THIRD));
+    let mut queue = Queue::new(BACKLOG, Kind::Classic, THIRD, MemberSet::only(THIRD));
     queue.messages = MESSAGES;
     queue.consumers = 0;
     queue.lifetime = lifetime;

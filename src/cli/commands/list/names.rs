@@ -5,7 +5,7 @@ use rmqtop_model::SourceKind;
 use rmqtop_model::definitions::resource::RESOURCES;
 
 /// The lists that have a subcommand of their own, each with the source of its rows.
-const OWN: [(&str, SourceKind); 7] = [
+const WITH_SUBCOMMAND: &[(&str, SourceKind)] = &[
     ("nodes", SourceKind::Management),
     ("queues", SourceKind::Queues),
     ("connections", SourceKind::Connections),
@@ -13,6 +13,16 @@ const OWN: [(&str, SourceKind); 7] = [
     ("policies", SourceKind::Policies),
     ("hosts", SourceKind::Machine),
     ("logs", SourceKind::Logs),
+];
+
+/// The other panes that `rmqtop list NAME` prints.
+const WITHOUT_SUBCOMMAND: &[&str] = &[
+    "usage",
+    "applications",
+    "publishers",
+    "readers",
+    "haproxy",
+    "vip",
 ];
 
 impl ListCommand {
@@ -32,7 +42,7 @@ impl ListCommand {
         } else {
             None
         };
-        let from = OWN
+        let from = WITH_SUBCOMMAND
             .iter()
             .find(|(name, _)| *name == pane)
             .map(|(_, from)| *from);
@@ -50,17 +60,9 @@ impl ListCommand {
 
 /// The panes that need no session.
 pub(crate) fn list_names() -> impl Iterator<Item = &'static str> {
-    const OTHERS: [&str; 6] = [
-        "usage",
-        "applications",
-        "publishers",
-        "readers",
-        "haproxy",
-        "vip",
-    ];
     let resources = RESOURCES.iter().map(|spec| spec.name);
-    OWN.map(|(name, _)| name)
-        .into_iter()
-        .chain(OTHERS)
+    let names = WITH_SUBCOMMAND.iter().map(|(name, _)| *name);
+    names
+        .chain(WITHOUT_SUBCOMMAND.iter().copied())
         .chain(resources)
 }

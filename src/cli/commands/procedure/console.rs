@@ -83,7 +83,7 @@ impl Service {
         tokio::spawn(async move {
             let record = Box::pin(driver::drive(&site, outline, &mut console, interrupts)).await;
             let left = record.map(|record| console.tell(News::Progress(Box::new(record))));
-            console.tell(News::Left(left.map_err(|error| chain(&error))));
+            console.tell(News::Ended(left.map_err(|error| chain(&error))));
         });
     }
 }

@@ -1,7 +1,7 @@
 //! A series of requests to a management API, each of which depends on the answers before it.
 
 use super::{ApiWriter, LIMIT, reason};
-use crate::http::{self, proxy};
+use crate::http::{self, reverse_proxy};
 use crate::trace;
 use reqwest::{Client, Method, RequestBuilder, StatusCode};
 use rmqtop_commands::broker::api::encoded;
@@ -61,7 +61,7 @@ impl Session<'_> {
         let body = http::text(response, LIMIT).await.ok()?;
         match status {
             StatusCode::NOT_MODIFIED => Some(true),
-            StatusCode::NOT_FOUND => proxy::is_brokers_404(&body).then_some(false),
+            StatusCode::NOT_FOUND => reverse_proxy::is_brokers_404(&body).then_some(false),
             // A proxy may drop the condition, or answer every path with a page of its own.
             StatusCode::OK => {
                 let object: Value = serde_json::from_str(&body).ok()?;
@@ -131,12 +131,13 @@ impl Session<'_> {
         let text = text.map_err(|fault| SessionError::Unanswered(what.clone(), fault.words))?;
         match status {
             _ if status.is_success() => Ok(text),
-            StatusCode::NOT_FOUND if proxy::is_brokers_404(&text) => {
+            StatusCode::NOT_FOUND if reverse_proxy::is_brokers_404(&text) => {
                 Err(SessionError::Absent(what))
             }
-            StatusCode::NOT_FOUND => {
-                Err(SessionError::Refused(what, proxy::FOREIGN_404.to_owned()))
-            }
+            StatusCode::NOT_FOUND => Err(SessionError::Refused(
+                what,
+                reverse_proxy::FOREIGN_404.to_owned(),
+            )),
             _ => Err(SessionError::Refused(
                 what,
                 reason(&text).map_or_else(|| status.to_string(), |it| it.to_string()),

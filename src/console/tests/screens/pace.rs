@@ -21,7 +21,10 @@ fn answer(stage: &Stage, payload: Payload) -> Observation {
 fn resting() -> Stage {
     let cluster = Scene::healthy("4.3.6");
     let mut stage = Stage::on(&cluster);
-    assert!(!stage.app.rests(), "the first answers are news");
+    assert!(
+        !stage.app.redraws_only_on_polls(),
+        "the first answers are news"
+    );
     let effects = stage.passes(SECOND * 5).update(Msg::Ticked);
     assert_eq!(effects, [Effect::SetPace(Pace::Resting)]);
     stage
@@ -67,7 +70,7 @@ fn a_fault_keeps_only_its_own_sources_awake() {
     };
     assert!(kinds.contains(&SourceKind::Management), "{kinds:?}");
     assert!(!kinds.contains(&SourceKind::Flow), "{kinds:?}");
-    assert!(!stage.app.rests(), "the screen stays live");
+    assert!(!stage.app.redraws_only_on_polls(), "the screen stays live");
 }
 
 #[test]

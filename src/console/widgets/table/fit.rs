@@ -108,7 +108,7 @@ pub(super) fn fitting<L: Listing>(
     used.extend(needed);
     let priority = |column: &Column<L>| {
         let is_wanted = used.contains(&column.id) || state.columns.is_wide(column.id);
-        match column.priority {
+        match column.drop_rank {
             _ if is_wanted => 0,
             own @ 1.. if uniform.contains(&column.id) => own.saturating_add(100),
             own => own,
@@ -145,7 +145,7 @@ pub(super) fn fitting<L: Listing>(
         .iter()
         .filter(|(it, _)| uniform.contains(&it.id))
         .collect();
-    spare.order_by_key(|(it, _)| it.priority);
+    spare.order_by_key(|(it, _)| it.drop_rank);
     for (column, wanted) in spare {
         if kept.iter().all(|(it, _)| it.id != column.id) && needs(&kept) + GAP + wanted <= width {
             kept.push((*column, *wanted));

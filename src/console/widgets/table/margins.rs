@@ -25,7 +25,7 @@ pub(super) struct Margins {
 
 /// A state that is always on screen has the room for a finding.
 fn shows_flags<L: Listing>(column: &Column<L>) -> bool {
-    column.id == "state" && column.priority == 0
+    column.id == "state" && column.drop_rank == 0
 }
 
 /// A cell. A row's finding replaces a state that says nothing of it.
@@ -72,7 +72,7 @@ impl Margins {
             .unwrap_or(0);
         let kept = L::COLUMNS
             .iter()
-            .filter(|it| it.priority == 0 && !is_hidden(it));
+            .filter(|it| it.drop_rank == 0 && !is_hidden(it));
         let least: u16 = kept.map(|it| it.width.least() + GAP).sum();
         // The mark alone is better than a column that is cut.
         let flags = if least + flags > area.width {

@@ -4,11 +4,11 @@
 use super::at;
 use crate::lint::check::controls_haproxy;
 use crate::lint::instance::{Instance, last};
+use crate::lint::keepalived_setup::Setup;
 use crate::lint::rules::{
     ADDRESS_OWNER, BLANK, DROPPED_VIP, NOTIFY_CONTROLS, PASTED, PEERS_DIFFER, SCRIPT_USER,
     SCRIPTS_DIFFER, SYNC_GROUP, UNKNOWN_STATE, WRONG_QUOTES, WRONG_TARGET,
 };
-use crate::lint::setup::Setup;
 use crate::lint::{CURLY, Defect};
 use rmqtop_model::Statement;
 use rmqtop_model::syntax::haproxy::live::HIDDEN;

@@ -3,8 +3,8 @@
 
 use super::at;
 use crate::lint::instance::last;
+use crate::lint::keepalived_setup::Setup;
 use crate::lint::rules::{BROKEN_BLOCK, INVALID, WRONG_QUOTES};
-use crate::lint::setup::Setup;
 use crate::lint::{CURLY, Defect};
 use rmqtop_model::Statement;
 use rmqtop_model::syntax::keywords::{BLOCKS, INSTANCE, SCRIPT, has, near_miss};

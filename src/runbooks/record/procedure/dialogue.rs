@@ -76,8 +76,8 @@ pub enum News {
     Progress(Box<ProcedureRecord>),
     Output(Vec<String>),
     Asked(ProcedureRequest),
-    /// That procedure runs no more.
-    Left(Result<(), String>),
+    /// That procedure has finished, stopped or failed.
+    Ended(Result<(), String>),
     Failed(String),
 }
 

@@ -2,9 +2,9 @@
 
 /// A set of at most 16 members, kept compact because there may be 100,000 queues.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Seats(u16);
+pub struct MemberSet(u16);
 
-impl Seats {
+impl MemberSet {
     /// The first `count` members.
     pub fn first(count: usize) -> Self {
         (0..count).collect()
@@ -70,10 +70,10 @@ fn bit(at: usize) -> u16 {
         .unwrap_or(0)
 }
 
-impl FromIterator<usize> for Seats {
+impl FromIterator<usize> for MemberSet {
     fn from_iter<I: IntoIterator<Item = usize>>(all: I) -> Self {
-        let mut seats = Self::default();
-        all.into_iter().for_each(|at| seats.add(at));
-        seats
+        let mut members = Self::default();
+        all.into_iter().for_each(|at| members.add(at));
+        members
     }
 }
