@@ -23,7 +23,7 @@ pub use journal::state_dir::{StateDir, StatePlace};
 pub use journal::{Audit, Durability, Journal, JournalError, Listed, Tail};
 pub use locks::hosts::{HostLockError, HostLocks};
 pub use locks::machine::{ClusterLock, Holder, LockError};
-pub use rights::{Kind, Need, PurposeRights, Standing, State};
+pub use rights::{Kind, Need, PurposeRights, RunbookAccess, State};
 pub use run::Setting;
 pub use run::control::{Controller, Stop};
 pub use run::links::Links;

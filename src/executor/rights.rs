@@ -8,7 +8,7 @@ pub mod sudo;
 mod tests;
 mod user;
 
-pub use runbooks::Standing;
+pub use runbooks::RunbookAccess;
 
 use crate::engine::Engine;
 use futures_util::future::join_all;
@@ -112,7 +112,7 @@ impl Engine {
     }
 
     /// Like `rights`, with what follows from them for each runbook.
-    pub async fn rights_and_runbooks(&self) -> (Vec<PurposeRights>, Vec<Standing>) {
+    pub async fn rights_and_runbooks(&self) -> (Vec<PurposeRights>, Vec<RunbookAccess>) {
         let polled =
             |kind: SourceKind| kind == SourceKind::User || kind.spec().demand == Demand::Always;
         let (mut model, logins, probes) =

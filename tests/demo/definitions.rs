@@ -94,7 +94,7 @@ async fn the_first_answers_fill_a_whole_chart() {
         .survey(|kind| matches!(kind, SourceKind::Management | SourceKind::Flow))
         .await;
     let (mut history, now) = (MetricsHistory::default(), clock::now());
-    history.look(&model, 0, now);
+    history.take_sample(&model, 0, now);
     let oldest = history
         .samples()
         .iter()

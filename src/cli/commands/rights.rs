@@ -8,7 +8,7 @@ use rmqtop_commands::HostProbe;
 use rmqtop_commands::shell::probe::USUAL_PATH;
 use rmqtop_connections::Cluster;
 use rmqtop_diagnosis::Severity;
-use rmqtop_executor::{Need, PurposeRights, Standing, State};
+use rmqtop_executor::{Need, PurposeRights, RunbookAccess, State};
 use rmqtop_model::text::words::and;
 use rmqtop_model::{Access, Aim, Rmqtop, clock};
 use serde_json::json;
@@ -96,7 +96,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyh
     Ok(0)
 }
 
-fn text(parts: &[PurposeRights], standings: &[Standing], out: &Out) -> Vec<String> {
+fn text(parts: &[PurposeRights], standings: &[RunbookAccess], out: &Out) -> Vec<String> {
     let mut lines = Vec::new();
     for part in parts {
         if !lines.is_empty() {
@@ -118,8 +118,8 @@ fn text(parts: &[PurposeRights], standings: &[Standing], out: &Out) -> Vec<Strin
 }
 
 /// A line for the runbooks that share a state and a reason; nothing if all can be run.
-fn conclusions(family: &[&Standing], out: &Out) -> Vec<String> {
-    let mut groups: Vec<(&Standing, Vec<&str>)> = Vec::new();
+fn conclusions(family: &[&RunbookAccess], out: &Out) -> Vec<String> {
+    let mut groups: Vec<(&RunbookAccess, Vec<&str>)> = Vec::new();
     for it in family {
         let same = groups
             .iter_mut()
@@ -135,7 +135,7 @@ fn conclusions(family: &[&Standing], out: &Out) -> Vec<String> {
     {
         return Vec::new();
     }
-    let line = |(it, names): (&Standing, Vec<&str>)| {
+    let line = |(it, names): (&RunbookAccess, Vec<&str>)| {
         let verb = match it.state {
             State::There => "you can run",
             State::Missing => "you cannot run",

@@ -1,7 +1,7 @@
 //! Owns `rmqtop status`: one snapshot of everything, as a table or as JSON.
 
-mod admission;
 mod files;
+mod follow_up;
 pub(crate) mod json;
 
 use super::kept;
@@ -94,7 +94,7 @@ pub(super) async fn survey_with(engine: Engine, logs: &[GivenLog]) -> Model {
     let mut model = look(&engine).await;
     if !logs.is_empty() {
         model.given_logs = logs.to_vec();
-        admission::name_applications(&engine, &mut model).await;
+        follow_up::name_applications(&engine, &mut model).await;
     }
     engine.close();
     model
@@ -198,7 +198,7 @@ async fn poll(engine: &Engine) -> Model {
     let ((mut model, surveyed), admitted) =
         tokio::join!(Box::pin(first_answers(engine, asked)), admission);
     let now = clock::now();
-    admission::follow_up(engine, &mut model, admitted).await;
+    follow_up::read(engine, &mut model, admitted).await;
     // The brokers' tools take seconds on a busy host, and must not leave the first answers stale.
     let waited = clock::now().since(surveyed);
     let is_old =

@@ -1,5 +1,5 @@
-//! Owns the one command table, which feeds dispatch, footer, help and palette. Each pane adds the
-//! row of the command that opens it.
+//! The table of commands with their default keys, which feeds dispatch, footer, help and palette. Each pane adds the
+//! row of the command that opens it; `row_actions` says what an action key does to a row.
 
 use super::row_actions::{RowAction, RowKey};
 

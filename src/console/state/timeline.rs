@@ -227,7 +227,7 @@ impl Changes {
         now: Moment,
     ) -> News {
         self.depth.look(model, now);
-        self.history.look(model, self.depth.unavailable, now);
+        self.history.take_sample(model, self.depth.unavailable, now);
         let mut found = self.last.look(model, findings, now);
         found.retain(|change| !self.is_folded(change));
         let halves = found

@@ -35,10 +35,11 @@ impl Document {
             .unwrap_or_default()
     }
 
-    /// The kind of file.
+    /// The kind of file, mostly by its content, because copies and templates have any name. The first test that fits
+    /// decides: the most distinctive come first.
     pub(super) fn kind(&self) -> Kind {
         let text = &self.text;
-        let begins = |words: &[&str]| {
+        let has_line_starting_with = |words: &[&str]| {
             let mut lines = text.lines();
             lines.any(|line| {
                 let first = line.split_whitespace().next();
@@ -46,7 +47,7 @@ impl Document {
             })
         };
         let marks = ["{{", "{% ", "{%-", "<%"];
-        let is_marked = |line: &str| {
+        let has_template_syntax = |line: &str| {
             let code = line.split(['#', '!']).next().unwrap_or_default();
             !code.trim_start().starts_with('%') && marks.iter().any(|mark| code.contains(mark))
         };
@@ -62,19 +63,21 @@ impl Document {
             Kind::Other
         } else if text.starts_with("#!") {
             Kind::Script
-        } else if text.lines().any(is_marked)
+        } else if text.lines().any(has_template_syntax)
             && (text.contains("{{ ") || text.contains("<%") || !rabbitmq::is_terms(text))
         {
+            // Nested Erlang tuples also begin with `{{`, but without a space.
             Kind::Template
-        } else if begins(&["vrrp_instance", "vrrp_script", "global_defs"]) {
+        } else if has_line_starting_with(&["vrrp_instance", "vrrp_script", "global_defs"]) {
             Kind::Keepalived
-        } else if begins(&["listen", "frontend", "backend", "defaults"])
-            || (begins(&["global"]) && is_cfg)
+        } else if has_line_starting_with(&["listen", "frontend", "backend", "defaults"])
+            || (has_line_starting_with(&["global"]) && is_cfg)
         {
             Kind::Haproxy
         } else if !is_named("rabbitmq.conf")
             && (only_includes(text) || (is_named("keepalived.conf") && text.contains(['{', '~'])))
         {
+            // A keepalived.conf may have all its blocks in other files.
             Kind::Keepalived
         } else if logs::options(text).is_some() {
             Kind::Options
@@ -82,9 +85,10 @@ impl Document {
             Kind::Terms
         } else if hosts::is_hosts_file(text) {
             Kind::Hosts
-        } else if rmqtop_model::syntax::rabbitmq::is_one(text)
+        } else if rmqtop_model::syntax::rabbitmq::is_rabbitmq_conf(text)
             || (is_named("rabbitmq.conf") && self.host().is_none())
         {
+            // A local file is linted by its name alone, so that one full of mistakes is not passed over.
             Kind::Rabbitmq
         } else {
             Kind::Other
@@ -102,7 +106,7 @@ impl Document {
         hosts.is_none_or(|(ours, theirs)| ours == theirs)
     }
 
-    /// The defect of this haproxy.cfg, if it is there however its conditions turn out.
+    /// The defect of this haproxy.cfg, if it is there however its `.if` conditions turn out.
     pub(super) fn in_force(&self, judge: impl Fn(&[Section]) -> Option<Defect>) -> Option<Defect> {
         certain(&self.text, |all| judge(all).into_iter().collect()).pop()
     }

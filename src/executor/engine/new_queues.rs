@@ -1,5 +1,5 @@
-//! Judges the queues that were declared or filled while a run goes from member to member. Its plan could not name
-//! them, so the run stops before a step that would cost their messages.
+//! Checks the queues that were declared or filled while a run goes from member to member. Its plan could not name them,
+//! so the run stops before a member's turn, its steps for one member, if that would cost their messages.
 
 use super::Engine;
 use crate::run::LossCheck;
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 /// The API of a member that has just restarted may need some seconds, and so may its consumers.
 const RETRIES: usize = 3;
-/// What the side effects of a turn depend on, besides `BASIS` and what their survey reads.
+/// What the side effects of a turn depend on, besides the sources of every run (`BASIS`) and the queues.
 const SOURCES: [SourceKind; 3] = [
     SourceKind::Management,
     SourceKind::Policies,
@@ -30,11 +30,11 @@ pub(super) struct NewQueues<'a> {
 }
 
 impl<'a> NewQueues<'a> {
-    /// `None` for any other run. A reading that fails does not keep a run from starting, because its first steps may
-    /// restore service.
+    /// `None` unless the run goes member by member. A reading that fails does not keep it from starting, because its
+    /// first steps may restore service.
     pub(super) async fn begin(engine: &'a Engine, record: &'a RunRecord) -> Option<Self> {
         let plan = record.goes_member_by_member().then_some(&record.plan)?;
-        let baseline = LossBaseline::new(Box::pin(survey(engine, plan, None)).await);
+        let baseline = LossBaseline::new(Box::pin(read_side_effects(engine, plan, None)).await);
         Some(Self {
             engine,
             plan,
@@ -47,6 +47,7 @@ impl<'a> NewQueues<'a> {
         let mut found = self.late_losses(step).await;
         let retries = if self.engine.is_patient { RETRIES } else { 0 };
         for retry in 0..retries {
+            // The statistics may be from before this turn, so a first all-clear that rests on them is read again.
             let is_clear = found.as_ref().is_ok_and(|late| {
                 late.losses.is_empty() && (retry > 0 || !late.rests_on_statistics)
             });
@@ -70,7 +71,7 @@ impl<'a> NewQueues<'a> {
     }
 
     async fn late_losses(&self, step: usize) -> Result<LateLosses, FailedReading> {
-        let survey = Box::pin(survey(self.engine, self.plan, Some(step))).await;
+        let survey = Box::pin(read_side_effects(self.engine, self.plan, Some(step))).await;
         let nothing_known = LossBaseline::default();
         let baseline = self.baseline.as_ref().unwrap_or(&nothing_known);
         baseline.compare(survey, self.plan.consent())
@@ -84,7 +85,7 @@ impl LossCheck for NewQueues<'_> {
 }
 
 /// The side effects of the turn that begins with the step `first`, or else of the whole plan.
-async fn survey(engine: &Engine, plan: &Plan, first: Option<usize>) -> Survey {
+async fn read_side_effects(engine: &Engine, plan: &Plan, first: Option<usize>) -> Survey {
     let is_wanted = |kind: SourceKind| BASIS.contains(&kind) || SOURCES.contains(&kind);
     let mut model = engine.survey(is_wanted).await;
     let now = clock::now();
@@ -92,7 +93,8 @@ async fn survey(engine: &Engine, plan: &Plan, first: Option<usize>) -> Survey {
         Some(first) => disruption::of_turn(plan, first, &model, now),
         None => disruption::of_plan(plan, &model, now),
     };
-    // It does not wait for new statistics: `reason_to_stop` does, if they matter.
+    // The survey waits for statistics that are newer than `begun`. An early date skips that wait, which
+    // `reason_to_stop` makes only if they matter.
     let long_ago = Instant::now().checked_sub(engine.fleet.statistics_lag);
     let begun = long_ago.unwrap_or_else(Instant::now);
     engine

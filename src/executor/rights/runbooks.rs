@@ -1,4 +1,5 @@
-//! Owns the answer to "can I run this?" for each runbook, from the requirements that its plan checks.
+//! Says for each runbook whether this user could run it, from the same requirements that its plan checks. Used by
+//! `rmqtop rights`.
 
 use super::{Kind, Known, Need, State, sudo};
 use rmqtop_model::text::words::{and, some};
@@ -9,7 +10,7 @@ use serde::Serialize;
 
 /// Whether this configuration and this user can run a runbook.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Standing {
+pub struct RunbookAccess {
     pub runbook: &'static str,
     pub state: State,
     /// What is missing or not known, or where the runbook does not apply.
@@ -20,23 +21,25 @@ pub struct Standing {
 pub(super) type Verdict = (State, Option<String>);
 
 impl Known<'_> {
-    pub(super) fn standing(&self, runbook: Runbook) -> Standing {
+    pub(super) fn standing(&self, runbook: Runbook) -> RunbookAccess {
         let requirements = runbook.requirements();
         let obstacle = host_obstacle(runbook, self.model);
-        let obstacle = obstacle.map(|it| (State::Missing, Some(it.words())));
+        let obstacle = obstacle.map(|obstacle| (State::Missing, Some(obstacle.words())));
         let hosts = requirements.runs_commands().then(|| self.on_hosts(runbook));
         let amqp = requirements.uses_amqp.then(|| self.reaches_amqp());
         let verdicts = obstacle.into_iter().chain(hosts);
         let verdicts = verdicts.chain(self.in_broker(requirements)).chain(amqp);
+        // The first of the gravest counts, and one with a reason before one without.
         let gravest = verdicts.min_by_key(|(state, reason)| {
-            (
-                *state != State::Missing,
-                *state != State::Unknown,
-                reason.is_none(),
-            )
+            let rank = match state {
+                State::Missing => 0,
+                State::Unknown => 1,
+                State::There => 2,
+            };
+            (rank, reason.is_none())
         });
         let (state, reason) = gravest.unwrap_or((State::There, None));
-        Standing {
+        RunbookAccess {
             runbook: runbook.spec().name,
             state,
             reason,
@@ -46,15 +49,17 @@ impl Known<'_> {
     /// With access to only some hosts, the answer depends on the runbook's target.
     fn on_hosts(&self, runbook: Runbook) -> Verdict {
         let programs = |host: &HostEntry| &for_runbook(runbook, host) | &sudo::for_watching(host);
-        let mut needs = self.sudo(programs, true);
+        let lists_root_logins = true;
+        let mut needs = self.sudo(programs, lists_root_logins);
         needs.extend(self.without_ssh(""));
         let all = needs.len();
-        needs.retain(|it| it.state != State::There);
+        needs.retain(|need| need.state != State::There);
         let Some(first) = needs.first() else {
             return (State::There, None);
         };
-        let is_missing = needs.len() == all && needs.iter().all(|it| it.state == State::Missing);
-        let hosts = some(needs.iter().flat_map(|it| &it.of));
+        let is_missing =
+            needs.len() == all && needs.iter().all(|need| need.state == State::Missing);
+        let hosts = some(needs.iter().flat_map(|need| &need.of));
         let reason = format!("{hosts}: {}", first.reason.as_ref().unwrap_or(&first.what));
         (
             if is_missing {
@@ -70,13 +75,13 @@ impl Known<'_> {
     pub(super) fn host_access(&self, family: &[Runbook]) -> Vec<Need> {
         let (on_hosts, by_api): (Vec<Runbook>, Vec<Runbook>) = family
             .iter()
-            .partition(|it| it.requirements().runs_commands());
+            .partition(|runbook| runbook.requirements().runs_commands());
         let mut needs = Vec::new();
         if !on_hosts.is_empty() {
             needs.extend(self.without_ssh(&only_for(&on_hosts, family)));
         }
         let mut ruled_out = by_api;
-        ruled_out.retain(|it| host_obstacle(*it, self.model).is_some());
+        ruled_out.retain(|runbook| host_obstacle(*runbook, self.model).is_some());
         if !ruled_out.is_empty() {
             needs.push(Need {
                 kind: Kind::Sudo,
@@ -92,6 +97,7 @@ impl Known<'_> {
         needs
     }
 
+    /// A missing right for each host that has no SSH destination. `purpose` is appended to its name.
     fn without_ssh(&self, purpose: &str) -> Vec<Need> {
         let hosts = self.cluster.inventory.hosts.iter();
         let need = |host: &HostEntry| Need {
@@ -104,7 +110,7 @@ impl Known<'_> {
             ),
         };
         hosts
-            .filter(|it| it.access == Access::None)
+            .filter(|host| host.access == Access::None)
             .map(need)
             .collect()
     }

@@ -38,16 +38,20 @@ pub struct MetricsSample {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct MetricsHistory {
     samples: VecDeque<MetricsSample>,
+    /// When the totals of the latest sample were read.
     seen_at: Option<Moment>,
+    /// Whether the brokers' own earlier samples have been added.
     is_backfilled: bool,
+    /// Whether `ready` leaves out the messages that streams keep.
     omits_streams: bool,
+    /// Whether the latest sample is the empty one that marks a time without answers.
     is_silent: bool,
 }
 
 impl MetricsHistory {
     /// Takes a sample if the totals were queried again, successfully or not. They lack the messages
     /// of `unavailable` queues.
-    pub fn look(&mut self, model: &Model, unavailable: usize, now: Moment) {
+    pub fn take_sample(&mut self, model: &Model, unavailable: usize, now: Moment) {
         if !self.omits_streams && model.separates_streams() {
             // The samples so far include what the streams keep.
             self.omits_streams = true;
@@ -95,12 +99,10 @@ impl MetricsHistory {
 
     /// Puts the brokers' own samples before the first of ours, once.
     fn backfill(&mut self, model: &Model, now: Moment) {
-        let Some((flow, at)) = model
-            .flow
-            .last()
-            .zip(model.flow.seen_at())
-            .filter(|_| !self.is_backfilled)
-        else {
+        if self.is_backfilled {
+            return;
+        }
+        let Some((flow, at)) = model.flow.last().zip(model.flow.seen_at()) else {
             return;
         };
         // Only the list of queues says whether streams are left out.
@@ -120,11 +122,14 @@ impl MetricsHistory {
             (&flow.totals, STEP),
             (&flow.earlier, Duration::from_secs(60)),
         ] {
-            for (back, times) in (0..totals.ready.0.len().saturating_sub(1))
-                .zip(1_u32..)
-                .take_while(|(_, times)| step * *times <= uptime)
-            {
-                let length =
+            let mut age = Duration::ZERO;
+            // `back` counts from the newest sample. The oldest has no predecessor, and so no rates.
+            for back in 0..totals.ready.0.len().saturating_sub(1) {
+                age += step;
+                if age > uptime {
+                    break;
+                }
+                let count =
                     |series: &SampleSeries| series.0.iter().nth_back(back).map(|it| *it as f64);
                 let per_second = |series: &SampleSeries| {
                     series
@@ -135,16 +140,16 @@ impl MetricsHistory {
                         })
                 };
                 let sample = MetricsSample {
-                    at: at.earlier(step * times),
+                    at: at.earlier(age),
                     publish: per_second(&totals.published),
                     deliver: per_second(&totals.delivered),
                     ack: per_second(&totals.acknowledged),
                     ready: if self.omits_streams {
-                        between_minutes(&flow.earlier_waiting, step * times)
+                        between_minutes(&flow.earlier_waiting, age)
                     } else {
-                        length(&totals.ready)
+                        count(&totals.ready)
                     },
-                    unacknowledged: length(&totals.unacknowledged),
+                    unacknowledged: count(&totals.unacknowledged),
                     connections: None,
                     lacks_queues: false,
                 };
@@ -187,7 +192,8 @@ fn between_minutes(series: &SampleSeries, age: Duration) -> Option<f64> {
 }
 
 impl MetricsSample {
-    /// Its age. The time since rmqtop's start does not reach back to the brokers' samples.
+    /// Its age. A backfilled sample is older than rmqtop's monotonic clock, which shows zero for it, so it goes by the
+    /// wall clock.
     pub fn age(&self, now: Moment) -> Duration {
         if self.at.elapsed.is_zero() {
             now.wall.duration_since(self.at.wall).unsigned_abs()

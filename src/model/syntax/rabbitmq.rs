@@ -92,7 +92,7 @@ pub fn read(text: &str) -> RabbitmqConfig<'_> {
 }
 
 /// Whether this is a RabbitMQ file: kernel settings and others have the same syntax.
-pub fn is_one(text: &str) -> bool {
+pub fn is_rabbitmq_conf(text: &str) -> bool {
     let config = read(text);
     let mut heads = config.settings.iter().map(ConfSetting::head);
     let is_log = |it: &ConfSetting<'_>| {
@@ -139,7 +139,7 @@ impl ConfSetting<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{is_one, read};
+    use super::{is_rabbitmq_conf, read};
 
     /// A real node rejected these invalid lines, and used the last of several values.
     #[test]
@@ -164,8 +164,8 @@ mod tests {
 
     #[test]
     fn kernel_settings_are_not_mistaken_for_rabbitmq_conf() {
-        assert!(is_one("listeners.tcp.default = 5672\n"));
-        assert!(!is_one("net.ipv4.ip_nonlocal_bind = 1\n"));
-        assert!(!is_one("local0.* /var/log/haproxy.log\n"));
+        assert!(is_rabbitmq_conf("listeners.tcp.default = 5672\n"));
+        assert!(!is_rabbitmq_conf("net.ipv4.ip_nonlocal_bind = 1\n"));
+        assert!(!is_rabbitmq_conf("local0.* /var/log/haproxy.log\n"));
     }
 }

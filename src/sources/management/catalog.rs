@@ -1,10 +1,10 @@
 //! The queries for the catalog of exchanges, bindings and users, and for who consumes which queue. Neither is
 //! made on a cluster where it would be costly.
 
-use super::lists::Count;
+use super::queue_list::Count;
 use super::wire::{count_at, text_at};
-use super::{Api, clients};
-use rmqtop_model::clients::connections;
+use super::{Api, connections};
+use rmqtop_model::clients::connections::{FEW, library, uncounted_protocol};
 use rmqtop_model::queues::depths;
 use rmqtop_model::{
     BindingRow, Bound, Catalog, ExchangeRow, FailureKind, Grant, HostName, IntoTree, Keys, Login,
@@ -154,12 +154,12 @@ pub(super) fn login(row: &Value) -> Login {
             .find_map(|field| text_at(row, field).filter(|name| !name.is_empty())),
         user: text_at(row, "/user"),
         connected_at: count_at(row, "/connected_at"),
-        library: connections::library(
+        library: library(
             property("product"),
             property("platform"),
             property("version"),
         ),
-        uncounted: connections::uncounted_protocol(
+        uncounted: uncounted_protocol(
             text_at(row, "/protocol").as_ref(),
             count_at(row, "/channels"),
         ),
@@ -177,11 +177,7 @@ pub(super) async fn applications(
     api: &Api,
     host: &HostName,
 ) -> Result<BTreeMap<Shown, Login>, SourceFailure> {
-    refuse_many(
-        clients::count(api, host).await?,
-        connections::FEW,
-        "connections",
-    )?;
+    refuse_many(connections::count(api, host).await?, FEW, "connections")?;
     let named = |row: &Value| Some((text_at(row, "/name")?, login(row)));
     let rows = api.every_optional_row(host, CONNECTIONS, named).await?;
     Ok(rows.into_iter().flatten().into_map())

@@ -2,10 +2,10 @@
 //! member that is not standalone, starting with the last one that answered. A node that has left
 //! its cluster answers only for itself.
 
-use super::lists::{self, Count};
+use super::queue_list::{self, Count};
 use super::{
-    Api, POLICIES, QueueExport, activity, catalog, clients, definitions, expect_ok, export, gaps,
-    last_member, limits, links, prometheus, rows, tags,
+    Api, POLICIES, QueueExport, activity, catalog, connections, definitions, expect_ok, export,
+    gaps, last_member, limits, links, prometheus, rows, tags,
 };
 use crate::http::Answer;
 use crate::polling::poller::Cadence;
@@ -274,9 +274,9 @@ impl ClusterView {
         );
         let count = async |host: HostName| {
             if is_of_queues {
-                lists::count(&self.api, &host).await
+                queue_list::count(&self.api, &host).await
             } else {
-                clients::count(&self.api, &host).await
+                connections::count(&self.api, &host).await
             }
         };
         self.asked_for_many.store(false, Ordering::Relaxed);
@@ -287,18 +287,18 @@ impl ClusterView {
         let (api, host) = (&self.api, said.host);
         let listed = match said.outcome {
             Err(failure) => Err(failure),
-            Ok(_) if self.kind == SourceKind::Statistics => {
-                lists::statistics(api, &host).await.map(Payload::Statistics)
-            }
+            Ok(_) if self.kind == SourceKind::Statistics => queue_list::statistics(api, &host)
+                .await
+                .map(Payload::Statistics),
             Ok(_) if self.kind == SourceKind::Depths => {
-                lists::depths(api, &host).await.map(Payload::Depths)
+                queue_list::depths(api, &host).await.map(Payload::Depths)
             }
             Ok(count) if is_of_queues => {
-                let queues = lists::queues(api, &host, self.vhost.as_ref(), count).await;
+                let queues = queue_list::queues(api, &host, self.vhost.as_ref(), count).await;
                 queues.map(|page| Payload::Queues(last_member::corrected(api, &host, page)))
             }
-            Ok(_) if self.kind == SourceKind::Channels => clients::channels(api, &host).await,
-            Ok(count) => clients::connections(api, &host, count).await,
+            Ok(_) if self.kind == SourceKind::Channels => connections::channels(api, &host).await,
+            Ok(count) => connections::connections(api, &host, count).await,
         };
         (host, listed)
     }
@@ -306,7 +306,7 @@ impl ClusterView {
     /// Exports the queues if there are very many; `None` if there are few, or nobody counts them.
     pub(crate) async fn export(&self) -> Result<Option<QueueExport>, SourceFailure> {
         let said = self
-            .ask_any(async |host| lists::count(&self.api, &host).await)
+            .ask_any(async |host| queue_list::count(&self.api, &host).await)
             .await;
         match said.outcome?.filter(|count| *count > FEW) {
             Some(count) => export::queues(&self.api, &said.host, count).await.map(Some),
@@ -317,7 +317,7 @@ impl ClusterView {
     /// The queues as the Prometheus plugin reports them, if there are very many and it has them all.
     pub(crate) async fn sweep(&self) -> Option<QueuePage> {
         let said = self
-            .ask_any(async |host| lists::count(&self.api, &host).await)
+            .ask_any(async |host| queue_list::count(&self.api, &host).await)
             .await;
         let count = said.outcome.ok()?.filter(|count| *count > FEW)?;
         let (api, host) = (&self.api, &said.host);
@@ -328,7 +328,7 @@ impl ClusterView {
     /// A member that answers for the cluster, and the number of queues.
     pub(super) async fn responder(&self) -> (HostName, Result<Count, SourceFailure>) {
         let said = self
-            .ask_any(async |host| lists::count(&self.api, &host).await)
+            .ask_any(async |host| queue_list::count(&self.api, &host).await)
             .await;
         (said.host, said.outcome)
     }

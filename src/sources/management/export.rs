@@ -3,8 +3,8 @@
 //! are then parsed from there, a page at a time.
 
 use super::gaps::{self, Gaps, Supplement};
-use super::lists::{self, MIRRORS, PLAIN};
 use super::prometheus::{self, Counts, Depth};
+use super::queue_list::{self, MIRRORS, PLAIN};
 use super::{Api, expect_ok, rows, wire};
 use crate::http::arriving;
 use rmqtop_model::queues::depths::FEW;
@@ -105,7 +105,7 @@ pub(super) async fn queues(
     export.extent.exist = Some(count);
     if export.extent.total < Some(count) {
         // Queues that were deleted in the meantime are not missing.
-        export.extent.exist = lists::count(api, host).await?.min(Some(count));
+        export.extent.exist = queue_list::count(api, host).await?.min(Some(count));
     }
     export.extent = api.bounded(host, export.extent).await;
     Ok(export)

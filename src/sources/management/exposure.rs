@@ -3,7 +3,7 @@
 
 mod redeliveries;
 
-use super::lists::{MIRRORS, PLAIN, count};
+use super::queue_list::{MIRRORS, PLAIN, count};
 use super::wire::{self, text_at};
 use super::{Api, CLUSTER_NAME, ClusterView, expect_ok, gaps, parse_aside, rows, tags};
 use crate::http::Answer;

@@ -1,7 +1,7 @@
-//! Owns what older releases leave out of a list of queues, and the small requests that add it. What
-//! cannot be added in time stays unknown.
+//! Fills in what older releases leave out of a list of queues, with small requests. What cannot be added in time stays
+//! unknown. A short list is requested with statistics and a long one without, and each lacks other things.
 
-use super::lists::PLAIN;
+use super::queue_list::PLAIN;
 use super::replicas::{self, Online};
 use super::{Api, POLICIES, expect_ok, queue, rows};
 use rmqtop_model::queues::is_mirrored;
@@ -24,10 +24,14 @@ const GROWING_STREAMS: usize = 10;
 pub(super) struct Gaps {
     /// What is known before anything is asked.
     known: Supplement,
+    /// Whether a row names its policy without what that sets.
     lacks_definitions: bool,
+    /// The streams that are listed without replicas.
     streams: Vec<QueueRow>,
+    /// The streams that may have gained a replica since their statistics.
     growing: Vec<QueueRow>,
-    needs_members: bool,
+    /// Whether the state or the replicas of a row are wrong if a member is down.
+    needs_stopped_members: bool,
     /// The members whose replicas are absent or not online, according to statistics.
     missing: BTreeSet<NodeName>,
 }
@@ -35,7 +39,8 @@ pub(super) struct Gaps {
 /// The answers that close the gaps of a list.
 #[derive(Debug, Default)]
 pub(super) struct Supplement {
-    is_short: bool,
+    /// Whether the list was short enough to be requested with statistics.
+    has_statistics: bool,
     policies: Vec<Policy>,
     streams: Vec<QueueRow>,
     stopped: Vec<NodeName>,
@@ -46,10 +51,10 @@ impl Gaps {
     /// Notes what `row` lacks.
     pub(super) fn note(&mut self, row: &QueueRow) {
         self.lacks_definitions |= row.lacks_definition();
-        self.needs_members |= replicas::may_overstate(row)
-            || may_be_down(row, self.known.is_short)
+        self.needs_stopped_members |= replicas::may_overstate(row)
+            || may_be_down(row, self.known.has_statistics)
             || (lacks_state(row) && row.lacks_definition());
-        if self.known.is_short {
+        if self.known.has_statistics {
             self.missing.extend(replicas::missing(row).cloned());
             if replicas::may_have_grown(row) && self.growing.len() < GROWING_STREAMS {
                 self.growing.push(row.clone());
@@ -66,11 +71,13 @@ impl Gaps {
             if self.lacks_definitions {
                 found.policies = policies(api, host).await.unwrap_or_default();
             }
-            if self.needs_members || !self.missing.is_empty() {
+            if self.needs_stopped_members || !self.missing.is_empty() {
                 found.stopped = stopped_members(api, host).await.unwrap_or_default();
             }
             for stream in &self.streams {
-                found.streams.extend(placed(stream, api, host).await);
+                found
+                    .streams
+                    .extend(stream_with_replicas(stream, api, host).await);
             }
             let (online, stopped) = (&mut found.online, &found.stopped);
             online.ask_all(&self.missing, stopped, api, host).await;
@@ -94,7 +101,8 @@ impl Supplement {
                 *row.facts_mut() = QueueFacts::clone(own);
             }
             let has_stopped = |node| self.stopped.contains(node);
-            if row.leader.as_ref().is_some_and(has_stopped) && may_be_down(row, self.is_short) {
+            if row.leader.as_ref().is_some_and(has_stopped) && may_be_down(row, self.has_statistics)
+            {
                 row.facts_mut().state = Some(Shown::new("down"));
             }
             self.online.correct(row, &self.stopped);
@@ -102,7 +110,8 @@ impl Supplement {
             if row.state.as_ref().is_some_and(|it| it.raw() == "down")
                 && row.figures().messages == Some(0)
             {
-                row.count(QueueFigures::default());
+                let unknown = QueueFigures::default();
+                row.count(unknown);
             }
         }
     }
@@ -111,11 +120,12 @@ impl Supplement {
 /// Adds all that is missing.
 pub(super) async fn fill(page: &mut QueuePage, api: &Api, host: &HostName) {
     let mut gaps = Gaps::default();
-    gaps.known.is_short = !page.is_long();
-    let checks_members = gaps.known.is_short && api.surveys.any();
+    gaps.known.has_statistics = !page.is_long();
+    // A plan or a run acts on this list, so it pays to ask for replicas that the statistics do not show yet.
+    let doubts_replicas = gaps.known.has_statistics && api.surveys.any();
     for row in &page.rows {
         gaps.note(row);
-        if checks_members {
+        if doubts_replicas {
             gaps.missing
                 .extend(replicas::absent(row, &api.nodes).cloned());
         }
@@ -142,20 +152,22 @@ fn is_unplaced_stream(row: &QueueRow) -> bool {
 
 /// A stream with its replicas. On 3.10.8 only its statistics name them; 4.0.5 omits them from a list
 /// with totals.
-async fn placed(row: &QueueRow, api: &Api, host: &HostName) -> Option<QueueRow> {
+async fn stream_with_replicas(row: &QueueRow, api: &Api, host: &HostName) -> Option<QueueRow> {
     let own = queue::again(row, &format!("columns={PLAIN}"), api, host).await?;
     (!own.members.is_empty()).then_some(own)
 }
 
+/// `live` says only that the queue is declared, not that it runs.
 fn lacks_state(row: &QueueRow) -> bool {
     row.state.as_ref().is_none_or(|state| state.raw() == "live")
 }
 
 /// 3.10.8 does not call a stream or a mirrored queue `down` if its leader stops without a successor.
-fn may_be_down(row: &QueueRow, is_short: bool) -> bool {
+fn may_be_down(row: &QueueRow, has_statistics: bool) -> bool {
     // In a short list, such a queue has lost its policy too.
-    let is_blank =
-        is_short && row.queue_type == Some(QueueType::Classic) && row.figures().messages.is_none();
+    let is_blank = has_statistics
+        && row.queue_type == Some(QueueType::Classic)
+        && row.figures().messages.is_none();
     lacks_state(row)
         && (is_unplaced_stream(row) || (row.members.len() == 1 && (is_blank || is_mirrored(row))))
 }
@@ -188,7 +200,7 @@ mod tests {
         let mut page = rows::queues(list.as_bytes(), &mut ReusedValues::default()).unwrap();
         let (mut gaps, mut found) = (Gaps::default(), Supplement::default());
         gaps.note(&page.rows[0]);
-        if gaps.needs_members {
+        if gaps.needs_stopped_members {
             found.stopped = ["r@b", "r@c"].map(|it| NodeName::parse(it).unwrap()).into();
         }
         found.add_to(&mut page);

@@ -1,6 +1,6 @@
 //! Tells the last member of a recovered cluster from a node that has left it. Both list only themselves.
 
-use super::{Api, lists};
+use super::{Api, queue_list};
 use futures_util::future::join_all;
 use rmqtop_model::{FailureKind, HostName, QueuePage, QueueType};
 use std::time::Duration;
@@ -11,7 +11,7 @@ const KNOCK: Duration = Duration::from_millis(1500);
 
 /// Whether the node of `host` has queues, while all others are silent or blank. One that has left has none.
 pub(super) async fn is_on(api: &Api, host: &HostName) -> bool {
-    if !matches!(lists::count(api, host).await, Ok(Some(1..))) {
+    if !matches!(queue_list::count(api, host).await, Ok(Some(1..))) {
         return false;
     }
     let others = api.hosts().filter(|other| *other != host);
@@ -22,7 +22,7 @@ pub(super) async fn is_on(api: &Api, host: &HostName) -> bool {
 async fn is_silent_or_blank(api: &Api, host: &HostName) -> bool {
     match timeout(KNOCK, api.is_open(host)).await {
         // A host that has come back empty has no queues, and usually other users.
-        Ok(true) => match lists::count(api, host).await {
+        Ok(true) => match queue_list::count(api, host).await {
             Ok(count) => count == Some(0),
             Err(failure) => failure.kind == FailureKind::Unauthorized,
         },

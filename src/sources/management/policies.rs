@@ -1,7 +1,7 @@
 //! Owns the per-node policy query: the policies a node knows, and those it reports as applied to
 //! the queues. One node's answer proves nothing about another.
 
-use super::{OneNode, POLICIES, expect_ok, lists, rows};
+use super::{OneNode, POLICIES, expect_ok, queue_list, rows};
 use crate::source::AskOne;
 use rmqtop_model::{Payload, PolicyView, SourceFailure, SourceId, SourceKind, VhostName};
 
@@ -20,10 +20,10 @@ impl AskOne for PolicyCheck {
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
         let OneNode { api, host, .. } = &self.0;
-        let count = lists::count(api, host).await?;
+        let count = queue_list::count(api, host).await?;
         let (policies, queues) = tokio::join!(
             self.0.get(POLICIES),
-            lists::queues(api, host, self.1.as_ref(), count)
+            queue_list::queues(api, host, self.1.as_ref(), count)
         );
         // These responses do not name the node, so the last one that did must have come from this
         // node, unless all nodes share one address.
@@ -35,8 +35,8 @@ impl AskOne for PolicyCheck {
             let route = self
                 .1
                 .as_ref()
-                .map_or_else(|| lists::ALL.to_owned(), lists::route_of);
-            lists::refresh_policies(&mut queues, api, host, &route).await;
+                .map_or_else(|| queue_list::ALL.to_owned(), queue_list::route_of);
+            queue_list::refresh_policies(&mut queues, api, host, &route).await;
         }
         Ok(Payload::PolicyView(PolicyView {
             policies: rows::policies(&expect_ok(policies?)?)?,

@@ -2,7 +2,7 @@
 //! those on screen. Unlike a page of the list, their cost does not depend on the number of queues.
 
 use super::cluster::OneThing;
-use super::lists::{self, ROW};
+use super::queue_list::{self, ROW};
 use super::rows::{self, queue};
 use super::{Api, expect_ok, gaps, replicas};
 use crate::polling::poller::is_polling;
@@ -66,7 +66,7 @@ impl OneThing for OneQueue {
         let mut report = rows::queue(&queue?, &history?, &bindings?)?;
         if report.figures.messages.is_none() {
             // The queue is new or statistics are disabled: get the counts from the queues directly.
-            let all = lists::plain(api, host, &vhost).await;
+            let all = queue_list::plain(api, host, &vhost).await;
             let row = all.ok();
             let row = row.and_then(|page| page.rows.into_iter().find(|it| it.name == self.name));
             if let Some(row) = row {
@@ -77,7 +77,7 @@ impl OneThing for OneQueue {
                 report.facts = QueueFacts::clone(&row);
             }
         } else if !is_polling() && api.long_interval(host).await.is_some() {
-            let page = Box::pin(lists::plain(api, host, &vhost)).await?;
+            let page = Box::pin(queue_list::plain(api, host, &vhost)).await?;
             let counted = page
                 .rows
                 .iter()
@@ -108,7 +108,7 @@ impl OneQueue {
         if stopped.is_some_and(|nodes| nodes.is_empty()) {
             return Ok(());
         }
-        let all = lists::states(api, host, &encoded(self.vhost.0.raw())).await;
+        let all = queue_list::states(api, host, &encoded(self.vhost.0.raw())).await;
         let is_it = |row: &&QueueRow| row.name == self.name && is_stopped(row);
         match &all {
             Ok(all) => all.rows.iter().find(is_it).map_or(Ok(()), |row| {

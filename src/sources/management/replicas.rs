@@ -2,7 +2,7 @@
 //! replica that has stopped, or lack one that is back or new.
 
 use super::gaps::{LIMIT, stopped_members};
-use super::{Api, lists, queue};
+use super::{Api, queue, queue_list};
 use rmqtop_model::{HostName, NodeName, QueueRow, QueueType};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::timeout;
@@ -24,7 +24,7 @@ impl Online {
         host: &HostName,
     ) {
         if missing.iter().any(|node| !stopped.contains(node))
-            && let Ok(page) = lists::read_short(api, host, &format!("queues?{CURRENT}")).await
+            && let Ok(page) = queue_list::read_short(api, host, &format!("queues?{CURRENT}")).await
         {
             self.learn(&page.rows);
         }

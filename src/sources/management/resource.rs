@@ -3,7 +3,7 @@
 //! in full, and only their counts are kept.
 
 use super::cluster::OneThing;
-use super::{Api, catalog, expect_ok, lists, parse_aside, tags, wire};
+use super::{Api, catalog, expect_ok, parse_aside, queue_list, tags, wire};
 use crate::http::Answer;
 use rmqtop_model::queues::depths::FEW;
 use rmqtop_model::{
@@ -118,7 +118,7 @@ impl AllOf {
         if spec.holds == Holds::Them {
             return Ok(format!("{path}?columns={columns}"));
         }
-        let count = lists::count(api, host).await?;
+        let count = queue_list::count(api, host).await?;
         let has_few = count.is_some_and(|count| count <= FEW);
         match (spec.holds, count) {
             (Holds::Definitions, Some(count)) if !has_few => {

@@ -35,6 +35,11 @@ pub(super) trait Operator {
 /// How often the operator has pressed `ctrl-c`.
 pub(super) type Interrupts = watch::Receiver<u8>;
 
+/// The first `ctrl-c` starts no further step.
+const STOP: u8 = 1;
+/// The second ends a running command.
+const ABORT: u8 = 2;
+
 pub(super) async fn interrupted(mut interrupts: Interrupts, times: u8) {
     if interrupts.wait_for(|count| *count >= times).await.is_err() {
         std::future::pending::<()>().await;
@@ -54,7 +59,7 @@ pub(super) async fn drive(
         outline.record.run = RunId::new(clock::now().wall);
     }
     let _lock = rivals::lock(&state, &outline.record)?;
-    // A rival may have come and gone while the outline waited.
+    // Another procedure may have run on the cluster while the outline waited.
     rivals::check(&state, &mut outline);
     if let Some(reason) = outline.refusal {
         bail!("refused: {reason}");
@@ -168,12 +173,13 @@ impl<O: Operator> Driver<'_, O> {
             // Its run may have ended unseen, or somebody has resumed it.
             let outcome = self.run_of(step).and_then(|run| run.outcome);
             let goes_on = if let Some(done) = outcome.filter(RunOutcome::is_done) {
-                let output = self.run_of(step).as_ref().map_or_default(account);
+                let output = self.run_of(step).as_ref().map_or_default(summary_of);
                 self.end(step, outcome_of(done), output)?;
                 true
-            } else if *self.interrupts.borrow() > 0 {
+            } else if *self.interrupts.borrow() >= STOP {
                 false
             } else if self.has_paused && !matches!(work, Work::Question(_)) {
+                // While the operator was away, somebody may have undone an earlier step.
                 self.record_lapses().await?;
                 true
             } else if let Some(pause) = self
@@ -182,13 +188,14 @@ impl<O: Operator> Driver<'_, O> {
             {
                 self.operator
                     .output(vec!["waiting for the brokers' statistics".to_owned()]);
-                timeout(pause, interrupted(self.interrupts.clone(), 1))
+                timeout(pause, interrupted(self.interrupts.clone(), STOP))
                     .await
                     .ok();
                 true
             } else if state == ProcedureStepState::Pending {
                 self.perform(step, work).await?
             } else {
+                // It was tried, and did not wholly succeed.
                 self.decide(step).await?
             };
             if !goes_on {
@@ -202,7 +209,7 @@ impl<O: Operator> Driver<'_, O> {
         let looking = Box::pin(self.site.lapses(&self.state, &self.journal.record));
         let lapses = tokio::select! {
             lapses = looking => lapses,
-            () = interrupted(self.interrupts.clone(), 1) => return Ok(()),
+            () = interrupted(self.interrupts.clone(), STOP) => return Ok(()),
         };
         self.has_paused = false;
         for (step, reason) in lapses {
@@ -218,23 +225,20 @@ impl<O: Operator> Driver<'_, O> {
             Work::Runbook(action) => Runbook::from(&**action).spec().group == Group::Queues,
             Work::Question(_) | Work::Script(_) => false,
         };
-        let attempts = self.journal.record.attempts.iter().flatten();
-        let steps = self
-            .journal
-            .record
-            .procedure
-            .steps
-            .iter()
-            .zip(&self.journal.record.attempts);
-        let commands = steps.filter(|(step, _)| matches!(step.task, Task::Command(_)));
-        let changes = commands
-            .flat_map(|(_, attempts)| attempts)
-            .chain(attempts.filter(|attempt| attempt.run.is_some()));
-        let latest = changes.filter_map(|attempt| attempt.ended).max()?;
-        let since = Duration::try_from(clock::now().wall.duration_since(latest)).ok()?;
-        STATISTICS_LAG
-            .checked_sub(since)
-            .filter(|_| shows_counts && !self.site.is_demo)
+        if !shows_counts || self.site.is_demo {
+            return None;
+        }
+        let record = &self.journal.record;
+        let mut last_change = None;
+        for (step, attempts) in record.procedure.steps.iter().zip(&record.attempts) {
+            for attempt in attempts {
+                if matches!(step.task, Task::Command(_)) || attempt.run.is_some() {
+                    last_change = last_change.max(attempt.ended);
+                }
+            }
+        }
+        let since = Duration::try_from(clock::now().wall.duration_since(last_change?)).ok()?;
+        STATISTICS_LAG.checked_sub(since)
     }
 
     fn run_of(&self, step: usize) -> Option<RunRecord> {
@@ -248,6 +252,7 @@ impl<O: Operator> Driver<'_, O> {
         run.filter(has_sent).map(|run| run.run)
     }
 
+    /// Asks the operator what to do about a step that has failed. `false` if the procedure stops.
     async fn decide(&mut self, step: usize) -> anyhow::Result<bool> {
         let record = &self.journal.record;
         let attempt = record.last_attempt(step);
@@ -287,6 +292,7 @@ impl<O: Operator> Driver<'_, O> {
         Ok(choice != FailureChoice::Stop)
     }
 
+    /// Makes one attempt at a step. `false` if the procedure stops.
     async fn perform(&mut self, step: usize, work: &Work) -> anyhow::Result<bool> {
         let command = match work {
             Work::Question(question) => return self.question(step, question).await,
@@ -297,28 +303,23 @@ impl<O: Operator> Driver<'_, O> {
                 );
                 return self.runbook(step, request).await.map(|()| true);
             }
-            Work::Script(_) | Work::Reading(_) if self.site.is_demo => None,
-            Work::Script(script) => Some(Ok(shell::script(&self.journal.record.source, script))),
-            Work::Reading(words) => Some(shell::reading(self.site, words)),
+            Work::Script(_) | Work::Reading(_) if self.site.is_demo => {
+                return self.pretend(step).await.map(|()| true);
+            }
+            Work::Script(script) => Ok(shell::script(&self.journal.record.source, script)),
+            Work::Reading(words) => shell::reading(self.site, words),
         };
         self.record(EventKind::Started { step })?;
-        let (outcome, output) = match command.map(|command| Ok(Process::spawn(command?)?)) {
-            None => {
-                tokio::time::sleep(DEMO_PAUSE).await;
-                (
-                    ProcedureOutcome::Done,
-                    vec!["(the demo starts no program)".to_owned()],
-                )
-            }
-            Some(Err(error)) => (ProcedureOutcome::NotRun(chain(&error)), Vec::new()),
-            Some(Ok(process)) => {
+        let (outcome, output) = match command.and_then(|command| Ok(Process::spawn(command)?)) {
+            Err(error) => (ProcedureOutcome::NotRun(chain(&error)), Vec::new()),
+            Ok(process) => {
                 self.record(EventKind::Spawned {
                     step,
                     process: process.id,
                 })?;
                 let steps = &self.journal.record.procedure.steps;
                 let limit = steps.get(step).map_or_default(|step| step.timeout);
-                let abort = interrupted(self.interrupts.clone(), 2);
+                let abort = interrupted(self.interrupts.clone(), ABORT);
                 process
                     .finish(limit, abort, |lines| self.operator.output(lines))
                     .await
@@ -327,7 +328,15 @@ impl<O: Operator> Driver<'_, O> {
         self.end(step, outcome, output).map(|()| true)
     }
 
-    /// A question has no effect, so it is recorded only with its answer.
+    /// Stands in for a command in the demo.
+    async fn pretend(&mut self, step: usize) -> anyhow::Result<()> {
+        self.record(EventKind::Started { step })?;
+        tokio::time::sleep(DEMO_PAUSE).await;
+        let output = vec!["(the demo starts no program)".to_owned()];
+        self.end(step, ProcedureOutcome::Done, output)
+    }
+
+    /// A question has no effect, so it is recorded only with its answer. `false` unless that is yes.
     async fn question(&mut self, step: usize, question: &str) -> anyhow::Result<bool> {
         let number = format!(
             "Step {} of {}",
@@ -382,12 +391,12 @@ impl<O: Operator> Driver<'_, O> {
         let run = self
             .run_of(step)
             .filter(|_| !matches!(outcome, ProcedureOutcome::NotRun(_)));
-        self.end(step, outcome, run.as_ref().map_or_default(account))
+        self.end(step, outcome, run.as_ref().map_or_default(summary_of))
     }
 }
 
 /// What a run's plan said it would do, and what its steps have proved.
-fn account(run: &RunRecord) -> Vec<String> {
+fn summary_of(run: &RunRecord) -> Vec<String> {
     let planned = run
         .plan
         .blast_radius

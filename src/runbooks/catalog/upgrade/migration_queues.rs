@@ -1,5 +1,8 @@
-//! Which queues a migration takes: those that are named or ready, and those that an unfinished run has left
-//! without their messages or their bindings.
+//! Which queues a migration takes: those that are named or ready, and those that an unfinished run has left without
+//! their messages or their bindings.
+//!
+//! A queue cannot change its type, so it is deleted and declared again. Its messages wait in a *holding queue*
+//! meanwhile. A `Marker` queue shows that a run is unfinished, and a *pause* keeps clients out of the virtual host.
 
 use super::migration_policies::SHIELD;
 use crate::prelude::*;
@@ -21,7 +24,7 @@ pub(super) struct MigratedQueues<'a> {
     /// The policies of an undone run that no queue needs afterwards.
     pub(super) obsolete: Vec<&'a PolicyRule>,
     /// Lines about the queues that stay as they are.
-    pub(super) left: Vec<String>,
+    pub(super) left_out: Vec<String>,
     /// Whether its queue keeps its type.
     pub(super) redeclares: bool,
     markers: Vec<Marker>,
@@ -38,7 +41,8 @@ pub(super) fn markers(topology: &Topology) -> Vec<Marker> {
 /// The policies that `past` has set, and that name no quorum queue besides those that are turned back.
 fn obsolete<'a>(
     model: &Model,
-    (past, topology): (&'a PastMigration, &Topology),
+    past: &'a PastMigration,
+    topology: &Topology,
     named: &[QueueName],
 ) -> Vec<&'a PolicyRule> {
     let stays = |it: &&QueueName| {
@@ -94,8 +98,8 @@ fn verdict(it: &Candidate<'_>, action: &Action) -> Judgement {
     }
 }
 
-fn left_out(left: &[Candidate<'_>], action: &Action) -> Vec<String> {
-    let (down, others): (Vec<&Candidate<'_>>, Vec<_>) = left.iter().partition(|it| it.is_down());
+fn left_out(skipped: &[Candidate<'_>], action: &Action) -> Vec<String> {
+    let (down, others): (Vec<&Candidate<'_>>, Vec<_>) = skipped.iter().partition(|it| it.is_down());
     let names = |these: &[&Candidate<'_>]| {
         (!these.is_empty()).then(|| some(these.iter().map(|it| it.queue.name())))
     };
@@ -130,17 +134,21 @@ fn begun(
         let past = past
             .as_ref()
             .map_err(|why| format!("the run {run} is unfinished, and {why}"))?;
-        let is_begun = |it: &&QueueMigration| {
-            let is_classic = topology
-                .queue(&it.name)
-                .map(|it| it.settings.kind == QueueKind::Classic);
-            let is_replaced = is_classic != it.original.as_ref().map(|it| it.is_classic);
-            topology.queue(&it.holding()).is_some() || (it.may_be_open && is_replaced)
+        let is_unfinished = |migration: &&QueueMigration| {
+            // A queue that is missing has neither type, and so counts as replaced.
+            let present = topology.queue(&migration.name);
+            let is_classic = present.map(|queue| queue.settings.kind == QueueKind::Classic);
+            let was_classic = migration
+                .original
+                .as_ref()
+                .map(|original| original.is_classic);
+            let may_lack_bindings = migration.may_be_open && is_classic != was_classic;
+            topology.queue(&migration.holding()).is_some() || may_lack_bindings
         };
         found.extend(
             past.queues
                 .iter()
-                .filter(is_begun)
+                .filter(is_unfinished)
                 .map(|it| (it.name.clone(), it.clone())),
         );
     }
@@ -148,17 +156,21 @@ fn begun(
 }
 
 impl<'a> MigratedQueues<'a> {
+    /// Chooses among the `named` queues, or among all if there are none. With `undone`, it turns the queues of that
+    /// earlier migration back.
     pub(super) fn of(
         Target {
             action, model, now, ..
         }: Target<'_>,
         checks: &mut Checks<'_>,
-        (vhost, topology): (&VhostName, &'a Topology),
-        (named, past): (&[QueueName], Option<&'a PastMigration>),
+        vhost: &VhostName,
+        topology: &'a Topology,
+        named: &[QueueName],
+        undone: Option<&'a PastMigration>,
     ) -> Result<Self, Refusal> {
-        let obsolete = past.map_or_else(Vec::new, |it| obsolete(model, (it, topology), named));
+        let obsolete = undone.map_or_else(Vec::new, |past| obsolete(model, past, topology, named));
         let removed: Vec<_> = obsolete.iter().map(|it| &it.name).collect();
-        let all = match past {
+        let all = match undone {
             Some(past) => readiness::reversals(model, (past, topology), &removed, now),
             None => readiness::candidates(model, vhost, topology, now),
         };
@@ -168,54 +180,53 @@ impl<'a> MigratedQueues<'a> {
             Ok(begun) => begun,
             Err(why) => return checks.refuse(why, without_journal()),
         };
-        let is_begun = |it: &Candidate<'_>| topology.queue(&holding(it.queue.name())).is_some();
-        all.retain(|it| named.is_empty() || named.contains(it.queue.name()) || is_begun(it));
+        let has_holding_queue =
+            |it: &Candidate<'_>| topology.queue(&holding(it.queue.name())).is_some();
+        all.retain(|it| {
+            named.is_empty() || named.contains(it.queue.name()) || has_holding_queue(it)
+        });
         let is_skipped = |it: &Candidate<'_>| match it.advice.verdict {
             _ if it.is_down() => true,
-            _ if is_begun(it) => false,
+            _ if has_holding_queue(it) => false,
             Readiness::Ready => false,
             Readiness::NeedsClientChange => {
                 action.takes_only_ready() && !action.vouches_for_clients()
             }
             Readiness::StaysClassic => {
-                action.takes_only_ready() || (named.is_empty() && past.is_none())
+                action.takes_only_ready() || (named.is_empty() && undone.is_none())
             }
         };
-        let (left, mut chosen): (Vec<_>, Vec<_>) = all.into_iter().partition(is_skipped);
+        let (skipped, mut chosen): (Vec<_>, Vec<_>) = all.into_iter().partition(is_skipped);
         // What was begun has to end, whatever its clients do.
         let answers = chosen
             .iter()
-            .filter(|it| !is_begun(it))
+            .filter(|it| !has_holding_queue(it))
             .map(|it| verdict(it, action));
-        let strangers = strangers(topology, (named, past), &begun);
+        let objections = objections_to_names(topology, named, undone, &begun);
         checks.found(
             &CONVERTIBLE,
-            Judgement::gravest(strangers.into_iter().chain(answers)),
+            Judgement::gravest(objections.into_iter().chain(answers)),
         );
-        // A queue comes after those that get its dead letters, as far as that is possible.
-        let goal = past.map_or(Goal::Quorum, |_| Goal::Classic);
-        chosen.order_by_key(|it| {
-            let settings = &it.queue.settings;
-            (
-                settings.kind == goal.replaces(),
-                settings.ttl.is_some(),
-                settings.dead_letter.is_some(),
-            )
-        });
+        let goal = if undone.is_some() {
+            Goal::Classic
+        } else {
+            Goal::Quorum
+        };
+        put_in_order(&mut chosen, goal);
         let selection = Self {
             goal,
             chosen,
-            obsolete: if left.is_empty() {
+            obsolete: if skipped.is_empty() {
                 obsolete
             } else {
                 Vec::new()
             },
-            left: left_out(&left, action),
+            left_out: left_out(&skipped, action),
             redeclares: false,
             markers,
             begun,
         };
-        selection.refuse_leftovers(checks, topology, &left)?;
+        selection.refuse_leftovers(checks, topology, &skipped)?;
         Ok(selection)
     }
 
@@ -229,7 +240,7 @@ impl<'a> MigratedQueues<'a> {
             },
             chosen: vec![candidate],
             obsolete: Vec::new(),
-            left: Vec::new(),
+            left_out: Vec::new(),
             redeclares: true,
             markers: Vec::new(),
             begun: Vec::new(),
@@ -240,12 +251,12 @@ impl<'a> MigratedQueues<'a> {
         &self,
         checks: &mut Checks<'_>,
         topology: &Topology,
-        left: &[Candidate<'_>],
+        skipped: &[Candidate<'_>],
     ) -> Result<(), Refusal> {
         let own = self
             .chosen
             .iter()
-            .chain(left)
+            .chain(skipped)
             .map(|it| holding(it.queue.name()));
         let known: BTreeSet<QueueName> = own
             .chain(self.begun.iter().map(QueueMigration::holding))
@@ -317,6 +328,9 @@ impl<'a> MigratedQueues<'a> {
                 (migration.original, migration.may_be_open) =
                     (earlier.original, earlier.may_be_open);
             } else if self.redeclares || queue.settings.kind == self.goal.replaces() {
+                // Without a holding queue, a message would be lost while the queue is gone. So nothing may be able to
+                // publish: no client, no user whom the pause misses, and not the broker itself. An auto-delete
+                // exchange would go with the queue's binding.
                 migration.skips_holding = pause.is_some()
                     && !self.redeclares
                     && !declarations.has_external_users
@@ -334,13 +348,13 @@ impl<'a> MigratedQueues<'a> {
         }
         Ok(begun
             .into_values()
-            .map(|it| self.redirected(topology, it))
+            .map(|it| self.with_current_goal(topology, it))
             .chain(queues)
             .collect())
     }
 
     /// A queue of an earlier run that is missing or has its new type. That run may have had the other goal.
-    fn redirected(&self, topology: &Topology, mut queue: QueueMigration) -> QueueMigration {
+    fn with_current_goal(&self, topology: &Topology, mut queue: QueueMigration) -> QueueMigration {
         let is_wanted = |it: &&Original| it.is_classic != self.goal.is_quorum();
         if let Some(original) = queue.original.as_ref().filter(is_wanted) {
             queue.arguments = topology.new_arguments(&original.arguments, Some(original));
@@ -354,6 +368,19 @@ impl<'a> MigratedQueues<'a> {
     }
 }
 
+/// First the queues that have their new type already. Those that expire or dead-letter come last, so that the queues
+/// which get their dead letters are finished before them, as far as that is possible.
+fn put_in_order(chosen: &mut [Candidate<'_>], goal: Goal) {
+    chosen.order_by_key(|candidate| {
+        let settings = &candidate.queue.settings;
+        (
+            settings.kind == goal.replaces(),
+            settings.ttl.is_some(),
+            settings.dead_letter.is_some(),
+        )
+    });
+}
+
 fn without_journal() -> Advice {
     advice!(
         "resume that run on the machine that began it. If its journal is gone, make sure that no \
@@ -364,13 +391,14 @@ fn without_journal() -> Advice {
 }
 
 /// The objections to queues that are named or undone, and cannot be.
-fn strangers(
+fn objections_to_names(
     topology: &Topology,
-    (named, past): (&[QueueName], Option<&PastMigration>),
+    named: &[QueueName],
+    undone: Option<&PastMigration>,
     begun: &[QueueMigration],
 ) -> Vec<Judgement> {
     let kind = |name: &QueueName| topology.queue(name).map(|it| it.settings.kind);
-    let Some(past) = past else {
+    let Some(past) = undone else {
         let unknown = named
             .iter()
             .filter(|name| begun.iter().all(|it| it.name != **name));

@@ -189,10 +189,10 @@ pub(crate) fn plan(
     let topology = topology::of_vhost(model, vhost, [], now);
     let place = (vhost, &topology);
     let pause = pause_of(target, place, pause).map_err(|why| checks.refused(why))?;
-    let selection = MigratedQueues::of(target, &mut checks, place, (named, past))?;
+    let selection = MigratedQueues::of(target, &mut checks, vhost, &topology, named, past)?;
     if selection.is_empty() {
         let mut effects = vec![Effect::change("nothing: no queue is left to migrate").leading()];
-        effects.extend(selection.left.iter().map(Effect::change));
+        effects.extend(selection.left_out.iter().map(Effect::change));
         return checks.plan(target, effects, Vec::new());
     }
     replace(
@@ -284,7 +284,7 @@ fn assemble(
         [
             policies.effects,
             selection.taken_over(),
-            selection.left.clone(),
+            selection.left_out.clone(),
         ]
         .concat()
         .into_iter()
@@ -294,7 +294,7 @@ fn assemble(
     let admit = call
         .pause
         .map(|it| connection_limit::step(target, "admit", &owner, it.limit));
-    let closing = selection.left.clone();
+    let closing = selection.left_out.clone();
     let mut steps = policies.before;
     steps.push(step(target, &mut checks, call, &steps)?);
     steps.extend(admit.into_iter().chain(policies.after));

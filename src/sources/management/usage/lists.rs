@@ -2,7 +2,7 @@
 
 use super::churn::Churn;
 use crate::management::wire::{self, count_at, text_at};
-use crate::management::{Api, catalog, clients, expect_ok};
+use crate::management::{Api, catalog, connections, expect_ok};
 use rmqtop_model::{
     FailureKind, FanOut, Figure, HostName, Load, NodeName, Owner, QueueName, Shown, SourceFailure,
     UsageReport, VhostName,
@@ -307,7 +307,7 @@ pub(super) async fn add(
         report.members.entry(churn.node.clone()).or_default().memory = *memory;
     }
     let mut clients = BTreeMap::new();
-    if clients::count(api, host).await? <= Some(MOST) {
+    if connections::count(api, host).await? <= Some(MOST) {
         clients = all_clients(api, host, &tail).await?;
     } else {
         report

@@ -25,26 +25,29 @@ pub(super) struct Rescue {
     /// The release, if it cannot force a queue.
     too_old: Option<String>,
     /// The queues that the survivors cannot serve; `None` unless all of them are listed with their replicas.
-    listed: Option<ListedQueue>,
+    listed: Option<StrandedQueues>,
 }
 
+/// Lists of names, worded for a sentence; `None` for an empty one.
 #[derive(Debug)]
-struct ListedQueue {
+struct StrandedQueues {
+    /// The queues that have a surviving replica, but no majority.
     minority: Option<String>,
+    /// The queues of which no survivor has a copy.
     no_copy: Option<String>,
     /// The streams among `no_copy`.
     lost_streams: Option<String>,
 }
 
 impl Rescue {
-    pub(super) fn of(standing: &Roster<'_>, fence: Fence, consent: Consent) -> Self {
-        let version = standing.version.as_ref();
+    pub(super) fn of(roster: &Roster<'_>, fence: Fence, consent: Consent) -> Self {
+        let version = roster.version.as_ref();
         let too_old = version.filter(|it| it.is_release() && !it.has(Feature::ForcedQuorum));
         Self {
             fence,
             consent,
             too_old: too_old.map(ToString::to_string),
-            listed: listed(standing),
+            listed: listed(roster),
         }
     }
 
@@ -66,12 +69,11 @@ impl Rescue {
     }
 
     /// Copies the data of each survivor, if queues will be forced. With consent, one that has no room is skipped.
-    pub(super) fn copies(&self, standing: &Roster<'_>, checks: &mut Checks<'_>) -> Vec<Step> {
+    pub(super) fn copies(&self, roster: &Roster<'_>, checks: &mut Checks<'_>) -> Vec<Step> {
         if !self.forces() {
             return Vec::new();
         }
-        let (answers, steps): (Vec<_>, Vec<_>) =
-            standing.present.iter().map(|it| copy(*it)).unzip();
+        let (answers, steps): (Vec<_>, Vec<_>) = roster.present.iter().map(|it| copy(*it)).unzip();
         let answer = Judgement::gravest(answers);
         if matches!(answer.verdict, Verdict::Failed | Verdict::CannotTell) {
             consent::weigh(checks, &COPY_FITS, answer, self.consent);
@@ -83,20 +85,20 @@ impl Rescue {
 
     /// Takes the lost nodes out of the queues. The broker picks them when the step runs: they cannot be listed
     /// while the cluster is down.
-    pub(super) fn replicas(&self, by: Target<'_>, lost: &[NodeName]) -> Step {
-        let (node, lost) = (by.node, lost.to_vec());
+    pub(super) fn replicas(&self, via: Target<'_>, lost: &[NodeName]) -> Step {
+        let (node, lost) = (via.node, lost.to_vec());
         let mut before = vec![Question::self_reports(node)];
         before.extend((!lost.is_empty()).then(|| Question::none_runs(lost.clone())));
         let dropped = Question::replicas_dropped(lost.clone());
         let step = if self.forces() {
             let title = "force each queue without a majority onto its most advanced replica, and grow it again";
             let restored = Question::quorums_restored(lost.clone());
-            by.step("force-queues", title.to_owned(), REPLICAS_DEADLINE)
+            via.step("force-queues", title.to_owned(), REPLICAS_DEADLINE)
                 .ctl(node, CtlVerb::ForceReplicas { lost })
                 .done_when([restored, dropped])
         } else {
             let title = "remove the lost replicas from the quorum queues that have a majority";
-            by.step("drop-replicas", title.to_owned(), REPLICAS_DEADLINE)
+            via.step("drop-replicas", title.to_owned(), REPLICAS_DEADLINE)
                 .ctl(node, CtlVerb::DropReplicas { lost })
                 .proved_by([dropped])
         };
@@ -107,21 +109,21 @@ impl Rescue {
     /// the queues.
     pub(super) fn complete(
         &self,
-        standing: &Roster<'_>,
-        by: Target<'_>,
+        roster: &Roster<'_>,
+        via: Target<'_>,
         lost: &[NodeName],
-        (mut blast, mut steps): (Vec<Effect>, Vec<Step>),
+        (mut effects, mut steps): (Vec<Effect>, Vec<Step>),
         mut checks: Checks<'_>,
     ) -> Result<Draft, Refusal> {
-        steps.push(surviving_queues_well(by.host(), lost));
-        steps.extend(balancers_use(by.host(), &standing.present));
-        let fate = self.fate(standing.model, &mut checks);
+        steps.push(surviving_queues_well(via.host(), lost));
+        steps.extend(balancers_use(via.host(), &roster.present));
+        let fate = self.check_minority_queues(roster.model, &mut checks);
         if let Some(names) = self.listed.as_ref().and_then(|it| it.lost_streams.as_ref()) {
             let answer = no(format!(
                 "no survivor has a replica of these streams: {names}"
             ));
             let answer = answer.instead(aiming(
-                standing.model,
+                roster.model,
                 advice!(
                     "bring one of their hosts back, and run {}",
                     Runbook::StartCluster.command()
@@ -134,24 +136,24 @@ impl Rescue {
         } else {
             Weight::Interruption
         };
-        blast.extend(fate.iter().map(|words| Effect::new(weight, words)));
+        effects.extend(fate.iter().map(|words| Effect::new(weight, words)));
         let no_copy = self.listed.as_ref().and_then(|it| it.no_copy.as_ref());
-        blast.extend(
+        effects.extend(
             no_copy.map(|names| Effect::loss(format!("no survivor has a copy of {names}"))),
         );
-        rotation::give_up(by.into(), lost, &mut steps, &mut blast);
+        rotation::give_up(via.into(), lost, &mut steps, &mut effects);
         let mut closing = Vec::from_iter(fate.map(|it| capitalised(&it) + "."));
         closing.extend(lost.iter().map(|node| {
             format!(
                 "If its host returns: {}. If not, remove it from your configuration.",
-                standing.model.aim.run(format!("rejoin {node}"))
+                roster.model.aim.run(format!("rejoin {node}"))
             )
         }));
-        Ok(checks.plan(by, blast, steps)?.closing(closing))
+        Ok(checks.plan(via, effects, steps)?.closing(closing))
     }
 
-    /// What becomes of the queues without a majority; `None` if there are none.
-    fn fate(&self, model: &Model, checks: &mut Checks<'_>) -> Option<String> {
+    /// Adds the warnings about forcing, and says what becomes of the queues without a majority; `None` if there are none.
+    fn check_minority_queues(&self, model: &Model, checks: &mut Checks<'_>) -> Option<String> {
         if self.is_fenced() {
             let words = "you confirm that the lost hosts stay off: one that still runs would serve the same queues, with different messages";
             checks.found(&HOSTS_FENCED, warning(words));
@@ -187,12 +189,12 @@ impl Rescue {
     }
 }
 
-fn listed(standing: &Roster<'_>) -> Option<ListedQueue> {
-    let (model, now) = (standing.model, standing.now);
+fn listed(roster: &Roster<'_>) -> Option<StrandedQueues> {
+    let (model, now) = (roster.model, roster.now);
     let page = model.all_queues(now).ok()?;
     let is_raft =
         |row: &&QueueRow| matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
-    if !standing.runs()
+    if !roster.runs()
         || page
             .rows
             .iter()
@@ -201,21 +203,26 @@ fn listed(standing: &Roster<'_>) -> Option<ListedQueue> {
     {
         return None;
     }
-    let left = model
+    let survivors = model
         .survivors(now)?
-        .without(&Vec::from_iter(standing.lost_names()));
-    let named =
-        |kind| survival::named(page.rows.iter().filter(|row| left.leave(row) == Some(kind)));
+        .without(&Vec::from_iter(roster.lost_names()));
+    let named = |kind| {
+        survival::named(
+            page.rows
+                .iter()
+                .filter(|row| survivors.leave(row) == Some(kind)),
+        )
+    };
     let streams = page
         .rows
         .iter()
         .filter(|row| row.queue_type == Some(QueueType::Stream));
     // Those of members that were forgotten earlier are not this run's loss.
-    let lost = standing.lost_names();
+    let lost = roster.lost_names();
     let streams = streams.filter(|row| row.members.iter().any(|it| lost.contains(it)));
-    Some(ListedQueue {
+    Some(StrandedQueues {
         lost_streams: survival::named(
-            streams.filter(|row| left.leave(row) == Some(Stranded::NoCopy)),
+            streams.filter(|row| survivors.leave(row) == Some(Stranded::NoCopy)),
         ),
         minority: named(Stranded::Minority),
         no_copy: named(Stranded::NoCopy),

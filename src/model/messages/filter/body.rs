@@ -1,6 +1,6 @@
 //! Decodes the body of a message for a filter, and says how much of it could be read.
 
-use crate::messages::{DECODED, Decoded, gunzipped};
+use crate::messages::body::{DECODED, Decoded, gunzipped};
 use flate2::{Decompress, FlushDecompress, Status};
 use std::borrow::Cow;
 

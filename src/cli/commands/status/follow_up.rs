@@ -1,5 +1,5 @@
-//! What a single look asks after the hosts have shown whether clients are turned away. If nothing points to
-//! that, it asks no host again.
+//! The second round of readings of `status` and `check`. The console reads a costly source once a finding calls for it;
+//! a command has only this one chance to do so. If the first round shows nothing suspicious, it asks no host again.
 
 use rmqtop_diagnosis::findings::needs;
 use rmqtop_diagnosis::rules::flow::unroutable;
@@ -7,19 +7,22 @@ use rmqtop_executor::Engine;
 use rmqtop_model::{Model, Moment, Observation, SourceId, SourceKind, clock};
 use std::time::Duration;
 
+/// Fewer refused logins than this are never suspicious.
 const MANY: u64 = 20;
 const HOUR_MS: u64 = 3_600_000;
+/// Between the two counts of refused logins.
 const PAUSE: Duration = Duration::from_secs(3);
 
-pub(super) async fn follow_up(engine: &Engine, model: &mut Model, admitted: Vec<Observation>) {
-    for observation in admitted {
+/// Adds the hosts' reports on whether they turn clients away, and then reads what the findings so far call for.
+pub(super) async fn read(engine: &Engine, model: &mut Model, admission_reports: Vec<Observation>) {
+    for observation in admission_reports {
         model.apply(observation);
     }
     let now = clock::now();
     let mut due = needs::due(model, now);
-    due.retain(|it| {
+    due.retain(|kind| {
         matches!(
-            it,
+            kind,
             SourceKind::Certificates
                 | SourceKind::Connections
                 | SourceKind::Limits
@@ -32,9 +35,11 @@ pub(super) async fn follow_up(engine: &Engine, model: &mut Model, admitted: Vec<
     });
     due.extend(unroutable::needs_publishers(model, now).then_some(SourceKind::Publishers));
     let is_due = |source: &SourceId| {
-        let is_doubted =
-            source.kind != SourceKind::Certificates || model.doubts_certificates(&source.host, now);
-        due.contains(&source.kind) && is_doubted
+        if source.kind == SourceKind::Certificates && !model.doubts_certificates(&source.host, now)
+        {
+            return false;
+        }
+        due.contains(&source.kind)
     };
     let (more, logins) = tokio::join!(
         engine.fleet.survey_of(is_due),
@@ -63,22 +68,28 @@ async fn count_logins(engine: &Engine, model: &Model, now: Moment) -> Vec<Observ
             && model.broker(&source.host, now).is_some()
             && model
                 .admission(&source.host, now)
-                .is_none_or(|it| it.log.is_none())
+                .is_none_or(|report| report.log.is_none())
     };
     let mut seen = engine.fleet.survey_of(is_asked).await;
-    if seen.iter().any(|it| has_many(model, it, now) == Some(true)) {
+    if seen
+        .iter()
+        .any(|observation| has_many_refusals(model, observation, now) == Some(true))
+    {
         tokio::time::sleep(PAUSE).await;
         seen.extend(engine.fleet.survey_of(is_asked).await);
     }
     seen
 }
 
-/// Typing errors add up over months, but not to one in every hour.
-fn has_many(model: &Model, seen: &Observation, now: Moment) -> Option<bool> {
+/// Mistyped passwords add up over months, but not to one in every hour.
+fn has_many_refusals(model: &Model, seen: &Observation, now: Moment) -> Option<bool> {
     let counts = seen.outcome.as_ref().ok()?.try_as_logins_ref()?.iter();
     let of_clients = counts.filter(|(protocol, _)| protocol.raw() != "http");
     let refused: u64 = of_clients.map(|(_, count)| count).sum();
     let node = model.inventory.host(&seen.source.host)?.node.as_ref()?;
-    let uptime = model.node(node, now).stats.and_then(|it| it.uptime_ms);
+    let uptime = model
+        .node(node, now)
+        .stats
+        .and_then(|stats| stats.uptime_ms);
     Some(refused >= MANY.max(uptime.unwrap_or(0) / HOUR_MS))
 }
