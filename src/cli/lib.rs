@@ -10,4 +10,4 @@ mod output;
 pub use args::{Cli, Command};
 pub use commands::demo::{Demo, DemoArgs};
 pub use commands::status::json::StatusReport;
-pub use commands::watch::Watcher;
+pub use commands::watch::{Event as WatchEvent, Watcher};

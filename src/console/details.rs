@@ -1,6 +1,7 @@
 //! Owns the details of one thing: everything known about it, with the evidence. Covers the pane.
 
 mod canary;
+mod changes;
 mod finding;
 mod links;
 mod lint;
@@ -121,6 +122,10 @@ fn sheet(scene: &Scene<'_>, subject: &Subject, width: u16) -> DetailSheet {
         && let Some(spec) = panes::current(scene)
     {
         (spec.detail)(&mut page, subject);
+    }
+    // A queue lists them further up.
+    if !matches!(subject, Subject::Queue { .. }) {
+        page.changes(subject);
     }
     let filter = Filter::parse(scene.app.filter_in_force(), &[]).ok();
     let filter = filter.filter(|it| !it.is_empty());

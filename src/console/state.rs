@@ -358,19 +358,23 @@ impl App {
         for observation in batch {
             self.model.apply(observation);
         }
-        self.evaluate_findings(now);
-        let resumed = self.resumed;
+        let was_paused = self.resumed.is_some();
         if self.catches_up(now) {
             // Values that are outdated only because of the pause are not changes.
-            return;
+            return self.evaluate_findings(now);
         }
+        let logged = self.model.follow_changes(now);
+        self.evaluate_findings(now);
         let run = self
             .under_way()
             .map(|run| RunNote::from_action(&run.record.plan.action));
         let (model, findings) = (&self.model, &self.findings);
-        let news = model.remembering(|| self.changes.look(model, findings, run.as_ref(), now));
-        if let Some(resumed) = resumed {
-            self.changes.follow_pause(&self.model, resumed, now);
+        let news = model.remembering(|| {
+            self.changes
+                .look(model, &logged, findings, run.as_ref(), now)
+        });
+        if was_paused {
+            self.changes.follow_pause(now);
         }
         self.news = if is_awaited { News::Some } else { news };
         if self.news == News::Some {

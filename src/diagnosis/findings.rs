@@ -1,8 +1,9 @@
 //! Runs every check on the model, and completes what they find: links, impact, remedies and recent changes.
 
 pub(crate) mod accepted;
-mod age;
-pub(crate) mod claims;
+pub mod background;
+mod evidence_age;
+
 pub(crate) mod criticals;
 mod expected;
 pub(crate) mod finding;
@@ -13,11 +14,13 @@ pub mod needs;
 mod report;
 pub(crate) mod seen;
 
-pub use age::Age;
-pub(crate) use age::is_out_of_sight;
-pub use report::{FindingReport, RootReport, SuspectedCause};
+pub use evidence_age::Age;
 
-use crate::causes::just_before;
+pub use report::{FindingReport, RootReport};
+
+use crate::causes::cause::Cause;
+use crate::causes::changed;
+use crate::causes::fact::Origin;
 use crate::remedies::next;
 use crate::rules::broker::admission::{denials, out_of_descriptors};
 use crate::rules::broker::{
@@ -25,6 +28,7 @@ use crate::rules::broker::{
     unbuilt, vhost,
 };
 use crate::rules::flow::{backlog, consumers, coverage, drain, links, unroutable};
+use crate::rules::front::greetings;
 use crate::rules::front::{
     balancer, canary, clients, missing_server, outage, server, side_proxies, strain, vip,
     vrrp_advert,
@@ -32,9 +36,10 @@ use crate::rules::front::{
 use crate::rules::queues::{availability, damage, migration, replicas, stranded};
 use crate::rules::sources::{hidden, silent, unread};
 use crate::rules::symptoms::{self, lagging, ports, reconnects, repeats, stopped, vanishing};
-use crate::rules::{Definition, Trait, applications, returning, runs, threshold};
+use crate::rules::{Definition, applications, returning, runs, threshold};
 use finding::Finding;
 use rmqtop_history::Chronicle;
+use rmqtop_model::SpanState;
 use rmqtop_model::{Model, Moment, NodeState, SourceKind};
 use seen::Seen;
 use serde::{Deserialize, Serialize};
@@ -83,15 +88,27 @@ pub struct Explanation {
     pub next: &'static str,
     /// Where the rule comes from.
     pub origin: &'static str,
+    /// Its usual causes, as things to check; empty if it has none.
+    pub check: &'static str,
 }
 
 impl Check {
     pub(crate) fn findings(&self, model: &Model, now: Moment) -> Vec<Finding> {
         let mut found = (self.look)(model, now);
+        found.retain(|finding| finding.span.state != SpanState::Ended);
         for finding in &mut found {
-            finding.evidence_ages = age::of(model, self.reads, now);
+            // A cause may come from a source that the check does not always read.
+            let mut sources = self.reads.to_vec();
+            for fact in finding.causes.iter().filter_map(Cause::fact) {
+                if let Origin::Reading(source) = fact.origin()
+                    && !sources.contains(&source)
+                {
+                    sources.push(source);
+                }
+            }
+            finding.evidence_ages = evidence_age::of_sources(model, &sources, now);
             if finding.span.interval.is_none() {
-                let read_at = age::newest(model, self.reads).unwrap_or(now);
+                let read_at = evidence_age::latest_answer(model, self.reads, now).unwrap_or(now);
                 finding.span.last_seen = now.earlier(now.since(read_at)).wall;
             }
             if finding.is_quiet() {
@@ -156,6 +173,7 @@ pub(crate) static ALL_CHECKS: &[Check] = &[
     consumers::CHECK,
     reconnects::CHECK,
     returning::CHECK,
+    greetings::CHECK,
 ];
 
 /// The explanations of all possible findings, in check order.
@@ -170,17 +188,7 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 
 /// Every finding of the model at this moment: worst first, each with its consequences directly below.
 pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
-    run_checks(model, None, None, now, |_| true)
-}
-
-/// What the detectors find without the rules that explain it.
-pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Finding> {
-    run_checks(model, None, None, now, |check| {
-        check
-            .rules
-            .iter()
-            .any(|known| known.rule.has(Trait::Symptom))
-    })
+    run_checks(model, None, None, now)
 }
 
 /// Like `all`, with what earlier looks have seen: since when each finding is there, and which keep returning.
@@ -191,7 +199,7 @@ pub fn review(
     chronicle: Option<&Chronicle>,
     now: Moment,
 ) -> Vec<Finding> {
-    run_checks(model, Some(seen), chronicle, now, |_| true)
+    run_checks(model, Some(seen), chronicle, now)
 }
 
 fn run_checks(
@@ -199,14 +207,13 @@ fn run_checks(
     mut seen: Option<&mut Seen>,
     chronicle: Option<&Chronicle>,
     now: Moment,
-    is_on: fn(&&Check) -> bool,
 ) -> Vec<Finding> {
     model.remembering(|| {
-        let checks = ALL_CHECKS.iter().filter(is_on);
+        let checks = ALL_CHECKS.iter();
         let mut found = checks
             .flat_map(|check| check.findings(model, now))
             .collect();
-        claims::review(model, &mut found);
+
         symptoms::drop_explained(&mut found);
         if let Some(seen) = &mut seen {
             seen.recall(&mut found, now.wall);
@@ -222,7 +229,7 @@ fn run_checks(
         if let Some(seen) = seen {
             seen.record(&mut findings, now.wall);
         }
-        just_before::add(model, chronicle, &mut findings, now);
+        changed::add(model, chronicle, &mut findings, now);
         findings
     })
 }

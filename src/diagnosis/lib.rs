@@ -1,7 +1,7 @@
 //! Says what is wrong, and why. All of it is pure.
 //!
 //! `rules` has the checks that find faults, and `findings` runs them. `causes` and `remedies` complete what they find.
-//! `lint` judges configuration files, and `timeline` compares two looks at the cluster.
+//! `lint` judges configuration files, and `timeline` follows the findings as they open and close.
 
 mod causes;
 pub mod findings;
@@ -11,7 +11,8 @@ pub mod rules;
 pub mod timeline;
 pub mod what_if;
 
-pub use causes::cause::{Evidence, NextStep, Why};
+pub use causes::cause::{Cause, Evidence, NextStep, Why};
+pub use causes::fact::{Fact, Origin};
 pub use findings::criticals::{Alert, Criticals, Edge};
 pub use findings::finding::Finding;
 pub use findings::seen::{Seen, SeenFinding};
@@ -22,5 +23,5 @@ pub use lint::{Defect, DefectPlace, Kind, Source};
 pub use remedies::remedy::Remedy;
 pub use rules::runs::RunClues;
 pub use rules::{Rule, Trait};
-pub use timeline::{Change, Differences, PolicyKind, VipState};
+pub use timeline::{FindingChange, OpenFindings};
 pub use what_if::Effect;

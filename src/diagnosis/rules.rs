@@ -26,7 +26,7 @@ pub enum Rule {
     A1, A2, A3, A4, A5, A6, A7, A8, A9, A10, A11,
     D1, D2, D3, D4, D6, D10, D11, D13, D14, D15, D16, D17, D18, D19, D20, D23, D24, D25,
     F1, F2, F3, F4, F5, F6, F7, F8, F9,
-    H1, H2, H3, H4, H5, H6, H7, H8, H9, H10,
+    H1, H2, H3, H4, H5, H6, H7, H8, H9, H10, H11,
     N1, N2, N3, N4, N5, N6, N7, N8, N9, N10, N11, N12, N13, N14, N15,
     Q1, Q2, Q3, Q4, Q5, Q6, Q7, Q8, Q9, Q10, Q11, Q12, Q13, Q14, Q15, Q16, Q17, Q18, Q19, Q20, Q21, Q22, Q23, Q24,
     R1, R2, R3,
@@ -82,6 +82,7 @@ macro_rules! define_check {
     (look: $look:expr, reads: $reads:expr, $($rule:ident [$($trait:ident),*] {
         title: $title:literal, impact: $impact:literal, $(more: $more:literal,)?
         needs: $needs:literal, next: $next:literal, $(plans: [$($plan:ident),+],)?
+        $(check: $check:literal,)?
         origin: $origin:literal,
     })+) => {
         $crate::findings::Check {
@@ -101,6 +102,7 @@ macro_rules! define_check {
                 needs: $needs,
                 next: $next,
                 origin: $origin,
+                check: concat!($($check)?),
             }),+],
         }
     };
@@ -147,12 +149,12 @@ impl Rule {
             Self::A3 | Self::A7 | Self::D11 | Self::F8 => "cut off",
             Self::F9 => "flapping",
             Self::A4 => "bad acks",
-            Self::A8 | Self::H6 => "errors",
+            Self::A8 | Self::H6 | Self::H11 => "errors",
             Self::A9 => "crashing",
             Self::D10 => "alarm",
             Self::D15 => "no figures",
             Self::D23 => "leaking",
-            Self::F1 => "losing",
+            Self::F1 => "unconsumed",
             Self::F5 => "behind",
             Self::N2 => "drained",
             Self::N7 | Self::H5 => "near limit",

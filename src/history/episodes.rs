@@ -66,6 +66,8 @@ pub enum IncidentKind {
     Disconnects,
     BrokerErrors,
     MessagesLost,
+    /// They left a queue that has a dead-letter exchange, so they may be elsewhere, or have come back.
+    DeadLettered,
     QueueStalled,
     Backlog,
     TrafficGap,

@@ -176,6 +176,7 @@ fn describe(episode: &Episode) -> String {
         }
         (
             IncidentKind::MessagesLost
+            | IncidentKind::DeadLettered
             | IncidentKind::Backlog
             | IncidentKind::QueueStalled
             | IncidentKind::Disconnects

@@ -2,6 +2,7 @@
 
 pub mod counters;
 pub(crate) mod file_facts;
+pub(crate) mod greetings;
 pub mod server_mapping;
 pub(crate) mod sessions;
 mod side_proxies;

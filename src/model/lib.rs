@@ -28,8 +28,11 @@ pub mod text;
 pub mod vip;
 
 pub use changes::causality::{CausalLink, Footprint, Thing};
-pub use changes::change_log::topology::{Difference, Item, ObjectKind, Topology, Verb};
-pub use changes::change_log::{Change, ChangeKind, ChangeLog, Closeness, PolicyKind, Switch};
+pub use changes::change::{
+    Change, ChangeKind, ConsumerGroup, EffectivePolicy, LimitName, ObjectKind, ObjectPlace,
+    PolicyKind, QueueConsumers, Verb, VipState,
+};
+pub use changes::change_log::ChangeLog;
 pub use changes::span::{Span, SpanState};
 pub use clients::activity::{ClientActivity, Gap, Publication, StreamReader, Target};
 pub use clients::applications::{
@@ -86,6 +89,7 @@ pub use definitions::{
 };
 pub use haproxy::counters::{Counted, Counters, HaproxyCounter};
 pub use haproxy::file_facts::{CheckScript, HeaderMismatch};
+pub use haproxy::greetings::ServerGreeting;
 pub use haproxy::server_mapping::{KnownServer, MatchBasis, Placed, Protocol, SideServer};
 pub use haproxy::sessions::Sessions;
 pub use haproxy::state::{BalancerState, Front};
@@ -119,11 +123,11 @@ pub use inventory::{
     HostEntry, Inventory, Keepalived, QueueDefault, ServiceNames, Thresholds,
 };
 pub use logs::boot_faults::StartFault;
+pub use logs::catalogue::{FoundText, LogText, NamedRunbook, Scope as LogScope};
 pub use logs::client_errors::{
     ClientError, ClientFault, ErrorObject, ErrorReason, FailedBoot, GivenLog, NotALog, ReadLog,
     Redeclaration,
 };
-pub use logs::known_errors::{KnownError, NamedRunbook};
 pub use logs::lines::{Level, LogEntry, LogPage, LogRow, Program};
 pub use logs::reader::entries::{Entry, EntryReader};
 pub use logs::start_failures::{Diagnosis, Repair, Startup};
@@ -197,3 +201,5 @@ pub use vip::vrrp::{
     Check, Daemon, InterfaceState, Preempts, VrrpConfig, VrrpInstance, VrrpReport,
 };
 pub use vip::{Outlook, VipVerdict, VipView};
+
+pub use logs::reader::entries::crash_reason;

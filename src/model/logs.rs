@@ -1,8 +1,9 @@
 //! What the programs have logged, and what their entries mean.
 
 pub(crate) mod boot_faults;
+pub(crate) mod catalogue;
 pub mod client_errors;
-pub mod known_errors;
+
 pub mod lines;
 pub mod reader;
 pub mod start_failures;

@@ -205,7 +205,7 @@ impl Model {
         if let Ok(Payload::Usage(report)) = &mut observation.outcome {
             self.rank_usage(report);
         }
-        if kind == SourceKind::Flow && is_answer && self.changes.was_split_at(at.wall) {
+        if kind == SourceKind::Flow && is_answer && self.changes.splits.includes(at.wall) {
             return;
         }
         (kind.spec().keep)(&mut self.readings, observation);
@@ -217,13 +217,14 @@ impl Model {
         } else if is_answer {
             self.note_changes(kind, &host, at);
         }
-        self.log_changes(kind, &host, at);
+        self.note_split(kind, at);
     }
 
     /// Records the parts of an answer that the next one will not repeat.
     fn note_changes(&mut self, kind: SourceKind, host: &HostName, at: Moment) {
         if kind == SourceKind::Vip {
             self.note_holders(at);
+            self.note_vacancies(at);
         } else if kind == SourceKind::Services {
             self.note_restarts(host, at);
         } else if kind == SourceKind::Alarms {

@@ -22,10 +22,12 @@ use crate::collections::Ordered;
 use crate::model::{self, Model};
 use crate::moment::Moment;
 use crate::name::{NodeName, QueueName, VhostName};
+use crate::queues::row::QueueFigures;
 use crate::readings::observation::FailureKind;
 use crate::readings::source::SourceKind;
 use crate::subject::Subject;
 use crate::text::Shown;
+use jiff::Timestamp;
 use row::{QueueRow, QueueType};
 use serde::{Deserialize, Serialize};
 
@@ -249,6 +251,51 @@ pub fn absent(row: &QueueRow) -> Vec<&NodeName> {
 /// Whether clients cannot use the queue.
 pub fn is_unavailable(row: &QueueRow) -> bool {
     trouble(row).is_some_and(|it| it != QueueTrouble::Thin)
+}
+
+/// What a list of queues says about one of them.
+#[derive(Debug, Clone, Copy)]
+pub enum Listed<'a> {
+    Row(&'a QueueRow),
+    Deleted,
+}
+
+impl Model {
+    /// The queue in a list that was read after `time`. Samples and logs are read less often, so this replaces what they say.
+    pub fn queue_since(&self, queue: &Subject, time: Timestamp) -> Option<Listed<'_>> {
+        if self.counts_apart || self.queues.seen_at()?.wall <= time {
+            return None;
+        }
+        match self.queue_row(queue) {
+            Some(row) => Some(Listed::Row(row)),
+            None => self.changes.has_deleted(queue).then_some(Listed::Deleted),
+        }
+    }
+
+    /// The figures of a queue in a list that is no older than its samples. A queue that was deleted is empty.
+    pub fn figures_since_samples(&self, queue: &Subject) -> Option<QueueFigures> {
+        // The last whole step of the samples ended about this long before they were read.
+        let sampled = self.flow.asked_at()?.earlier(crate::metrics::flow::STEP);
+        let Listed::Row(row) = self.queue_since(queue, sampled.wall)? else {
+            return Some(QueueFigures {
+                messages: Some(0),
+                ..QueueFigures::default()
+            });
+        };
+        let mut figures = row.figures();
+        // On 3.10 a new leader has no statistics for some seconds, and meanwhile says that its queue is empty.
+        if row.queue_type == Some(QueueType::Quorum) && figures.consumers.is_none() {
+            figures.messages = figures.messages.filter(|count| *count > 0);
+        }
+        Some(figures)
+    }
+
+    /// Whether a newer list shows less than half of these messages. A batch or a consumer's prefetch may take a little.
+    pub fn has_drained(&self, queue: &Subject, held: u64) -> bool {
+        self.figures_since_samples(queue)
+            .and_then(|figures| figures.messages)
+            .is_some_and(|left| left < held / 2)
+    }
 }
 
 #[cfg(test)]

@@ -5,10 +5,12 @@
 
 mod counters;
 mod csv;
+mod greetings;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use counters::HaproxyCounters;
+pub(crate) use greetings::ServerGreetings;
 
 use crate::http::{HttpClient, Limits};
 use crate::source::{AskOne, HostAccess};

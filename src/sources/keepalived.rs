@@ -233,6 +233,7 @@ fn store_files(
 /// Parses keepalived's state; `None` if the output is incomplete.
 fn parse_state(text: &str) -> Option<VrrpReport> {
     let mut report = VrrpReport {
+        reloaded: None,
         daemon: Daemon::NotFound,
         changed: None,
         links: [].into(),
@@ -259,6 +260,7 @@ fn parse_state(text: &str) -> Option<VrrpReport> {
                 report.links.insert(Shown::new(name), link);
             }
             ("log", line) => report.log.push(Shown::new(line)),
+            ("reloaded", time) => report.reloaded = Some(Shown::new(time)),
             ("frozen", "") => is_frozen = true,
             ("end", "") => is_whole = true,
             _ => {}

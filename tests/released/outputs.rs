@@ -54,7 +54,7 @@ fn tick_off(missing: &mut BTreeSet<&str>, path: &str, value: &Value) {
     missing.remove(format!("{path}: {kind}").as_str());
 }
 
-/// The manual never showed these copies of other fields, and the changelog has their upgrade step.
+/// The changelog has the upgrade step for `suspected`, and for these copies of other fields, which the manual never showed.
 fn is_withdrawn(field: &str) -> bool {
     let copies = [
         ".change.haproxy.socket",
@@ -62,9 +62,10 @@ fn is_withdrawn(field: &str) -> bool {
         ".already[].on",
         ".after[].on",
     ];
-    copies
-        .iter()
-        .any(|copy| field.contains(&format!(".steps[]{copy}")))
+    field.contains(".suspected")
+        || copies
+            .iter()
+            .any(|copy| field.contains(&format!(".steps[]{copy}")))
 }
 
 fn assert_has_the_fields_of(list: &str, value: &Value) {
@@ -121,7 +122,7 @@ pub(super) async fn mock() -> MockServer {
     server
 }
 
-/// Gives one member an alarm with an odd watermark, so that a finding has a suspected cause.
+/// Gives one member an alarm with an odd watermark, so that a finding has a cause.
 async fn lower_a_watermark(server: &MockServer) {
     let text = text_of("../4.3/app_stopped/node1.nodes.json");
     let mut nodes: Value = serde_json::from_str(&text).unwrap();

@@ -116,6 +116,7 @@ impl Scene {
             took: Duration::from_millis(7),
             outcome,
         });
+        self.model.follow_changes(self.now);
         self
     }
 

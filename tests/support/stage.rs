@@ -11,7 +11,8 @@ use rmqtop_console::terminal::input;
 use rmqtop_console::{
     App, Charset, ColorDepth, Drawn, Effect, Msg, Planned, Recheck, Setup, Stroke, Theme,
 };
-use rmqtop_model::{ChangeLog, Mode, Moment, Observation, ReadOnly, RunId, Subject};
+use rmqtop_model::{FailureKind, SourceFailure, SourceId, SourceKind};
+use rmqtop_model::{Mode, Moment, Observation, ReadOnly, RunId, Subject};
 use rmqtop_runbooks::{Look, RunEvent, RunNews, RunRecord, StoredRun};
 use std::time::Duration;
 
@@ -67,9 +68,27 @@ impl Stage {
 
     /// Replaces the model with this cluster's.
     pub fn shows(&mut self, cluster: &Scene) {
-        self.app.model = cluster.model.clone();
         // The scene's changes are dated by another clock.
-        self.app.model.changes = ChangeLog::default();
+        let changes = std::mem::take(&mut self.app.model.changes);
+        self.app.model = cluster.model.clone();
+        self.app.model.changes = changes;
+        // Every console reads the hosts' files at its start, for the log of changes.
+        for kind in [SourceKind::ConfigFiles, SourceKind::Settings] {
+            if self
+                .app
+                .model
+                .sources
+                .keys()
+                .all(|(known, _)| *known != kind)
+            {
+                self.app.model.apply(Observation {
+                    source: SourceId::new(kind, crate::cluster::host(2)),
+                    at: self.now,
+                    took: Duration::ZERO,
+                    outcome: Err(SourceFailure::new(FailureKind::NotConfigured, "")),
+                });
+            }
+        }
         self.sees(Vec::new());
     }
 

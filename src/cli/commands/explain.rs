@@ -102,9 +102,12 @@ fn explain(id: &str, out: &Out) -> anyhow::Result<u8> {
             ("What it means", explained.means),
             ("What rmqtop needs to detect it", explained.needs),
             ("What to do", explained.next),
+            ("What to check", explained.check),
             ("Where the rule comes from", explained.origin),
         ] {
-            section(heading, text, out)?;
+            if !text.is_empty() {
+                section(heading, text, out)?;
+            }
         }
         return Ok(0);
     }

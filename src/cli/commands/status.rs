@@ -452,11 +452,9 @@ pub(super) fn describe(finding: &Finding, out: &Out) -> Vec<String> {
     );
     for cause in &finding.causes {
         lines.push(format!("         {cause}"));
-        let disproof = cause.disproof();
-        lines.extend(disproof.map(|line| format!("           {}", out.dim(line))));
     }
-    let changes = finding.just_before.iter();
-    lines.extend(changes.map(|change| format!("         just before: {change}")));
+    let changes = finding.changed.iter();
+    lines.extend(changes.map(|change| format!("         changed {change}")));
     if let Some(answer) = finding.command() {
         let plan = out.aim().bare(Rmqtop::plan(answer));
         lines.push(format!("         answer: {plan}"));

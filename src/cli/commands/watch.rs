@@ -6,8 +6,11 @@ use crate::output::Out;
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 use rmqtop_connections::Cluster;
+use rmqtop_diagnosis::FindingChange;
+use rmqtop_diagnosis::OpenFindings;
 use rmqtop_diagnosis::findings::{self, follow_up, needs};
-use rmqtop_diagnosis::{Change, Criticals, Differences, Finding, RunClues, Seen};
+use rmqtop_diagnosis::{Criticals, Finding, RunClues, Seen};
+use rmqtop_model::ChangeKind;
 use rmqtop_model::{HostName, Model, Moment, Observation, Pace, RunId, SourceKind, clock};
 use rmqtop_runbooks::record::learn_runs;
 use rmqtop_runbooks::{RunNews, RunRecord, StoredRun};
@@ -55,14 +58,22 @@ pub struct Line {
     pub at: Timestamp,
     /// What changed.
     #[serde(flatten)]
-    pub what: Change,
+    pub what: Event,
+}
+
+/// What a line reports.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(untagged)]
+pub enum Event {
+    Cluster(ChangeKind),
+    Finding(Box<FindingChange>),
 }
 
 /// Applies observations to the model and reports the resulting changes.
 #[derive(Debug, Default)]
 pub struct Watcher {
     model: Model,
-    last: Differences,
+    open: OpenFindings,
     findings: Vec<Finding>,
     /// The run in progress on this machine.
     run: Option<RunRecord>,
@@ -128,15 +139,26 @@ impl Watcher {
             .values()
             .filter_map(|kept| Some((kept.record.as_deref().ok()?, kept.writer)));
         learn_runs(&mut self.model, runs, now);
+        let logged = self.model.follow_changes(now);
         let findings = findings::review(&self.model, &mut self.seen, None, now);
         self.followed = follow_up::sources(&self.model, &findings, now);
         if let Some(hosts) = self.clues.renew(&self.model, findings.iter()) {
             self.hosts_to_ask.send_replace(hosts);
         }
         self.findings = findings;
-        let found = self.last.look(&self.model, &self.findings, now);
-        let found = found.into_iter();
-        found.map(|what| Line { at: now.wall, what }).collect()
+        let of_cluster = logged
+            .into_iter()
+            .filter(|change| is_printed(&change.kind))
+            .map(|change| Event::Cluster(change.kind));
+        let of_findings = self
+            .open
+            .look(&self.model, &self.findings, now)
+            .into_iter()
+            .map(|change| Event::Finding(Box::new(change)));
+        of_cluster
+            .chain(of_findings)
+            .map(|what| Line { at: now.wall, what })
+            .collect()
     }
 }
 
@@ -170,6 +192,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyho
         if observation.is_none() {
             let mut wanted = needs::due(&watcher.model, clock::now());
             wanted.extend(&watcher.followed);
+            wanted.extend(findings::background::sources(&watcher.model, clock::now()));
             watch.look_at(&wanted);
         }
         // Looking for a run is cheap; the journal of one is read again only once a second.
@@ -223,21 +246,39 @@ fn print(change: &Line, format: WatchFormat, out: &Out) -> anyhow::Result<()> {
     let line = match format {
         WatchFormat::Jsonl => serde_json::to_string(change)?,
         WatchFormat::Text => {
-            let words = if let Change::FindingOpened { finding } = &change.what
-                && finding.consequence_of.is_some()
-            {
-                format!("so: {}", finding.title)
-            } else if let Change::FindingOpened { finding } = &change.what
-                && finding.expected
-            {
-                format!("expected: {}", finding.title)
-            } else {
-                change.what.words()
+            let words = match &change.what {
+                Event::Cluster(change) => change.to_string(),
+                Event::Finding(change) => describe(change),
             };
             format!("{}  {words}", change.at.strftime("%H:%M:%S%.3f"))
         }
     };
     Ok(out.line(&line)?)
+}
+
+/// Leaves out temporary queues, and starts from before the watch.
+fn is_printed(change: &ChangeKind) -> bool {
+    let is_temporary = matches!(change, ChangeKind::Object { place, .. } if place.is_temporary);
+    !is_temporary
+        && !matches!(
+            change,
+            ChangeKind::NodeStarted {
+                is_restart: false,
+                ..
+            }
+        )
+}
+
+fn describe(change: &FindingChange) -> String {
+    match change {
+        FindingChange::Opened { finding } if finding.consequence_of.is_some() => {
+            format!("so: {}", finding.title)
+        }
+        FindingChange::Opened { finding } if finding.expected => {
+            format!("expected: {}", finding.title)
+        }
+        FindingChange::Opened { .. } | FindingChange::Closed { .. } => change.to_string(),
+    }
 }
 
 #[cfg(test)]

@@ -56,17 +56,18 @@ impl Page<'_> {
             }
         }
         if !finding.causes.is_empty() {
-            self.heading(finding.likeliest_cause().map_or("Remedy", |_| "Cause"));
+            self.heading(if finding.causes.iter().any(|cause| cause.why.is_some()) {
+                "Cause"
+            } else {
+                "Remedy"
+            });
             for cause in &finding.causes {
                 self.say(Role::Text, &cause.to_string());
-                if let Some(disproof) = cause.disproof() {
-                    self.say(Role::Dim, &disproof);
-                }
             }
         }
-        if !finding.just_before.is_empty() {
-            self.heading("Just before");
-            for change in &finding.just_before {
+        if !finding.changed.is_empty() {
+            self.heading("Changed");
+            for change in &finding.changed {
                 self.say(Role::Text, &change.to_string());
             }
         }
@@ -85,6 +86,12 @@ impl Page<'_> {
             if finding.impact != [explained.means.trim_end_matches('.')] {
                 self.heading("What it means");
                 self.say(Role::Dim, explained.means);
+            }
+            if !explained.check.is_empty()
+                && finding.causes.iter().all(|cause| cause.fact().is_none())
+            {
+                self.heading("What to check");
+                self.say(Role::Dim, explained.check);
             }
             if finding.runbook.is_none()
                 && finding.next_step().is_none()

@@ -6,7 +6,6 @@ use super::parts::{self, DetailPart, GAP};
 use crate::dialogs::Modal;
 use crate::dialogs::view::Lines;
 use crate::screen::scene::Scene;
-use crate::state::timeline::Event;
 use crate::theme::Role;
 use crate::widgets::chart::level::{self, Level};
 use crate::widgets::list::Listing;
@@ -241,30 +240,5 @@ impl Page<'_> {
         let is_today = time.date() == zone.to_datetime(self.scene.at.wall).date();
         time.strftime(if is_today { "%T" } else { "%b %-d %T" })
             .to_string()
-    }
-
-    /// Writes the latest entries of the timeline about something.
-    pub(crate) fn recent_changes(&mut self, is_about: impl Fn(&Subject) -> bool) {
-        const SEARCHED: usize = 200;
-        let most = self.preview_rows().map_or(8, |rows| (rows / 6).max(1));
-        let entries = self.scene.app.changes.entries().take(SEARCHED);
-        // Findings have their own lines.
-        let entries = entries.filter(
-            |entry| !matches!(&entry.what, Event::Cluster(change) if change.finding().is_some()),
-        );
-        for (place, entry) in entries
-            .filter(|entry| is_about(&entry.about))
-            .take(most)
-            .enumerate()
-        {
-            if place == 0 {
-                self.heading("Recent changes");
-            }
-            self.item(
-                &format!("{}  ", self.clock(entry.at.wall)),
-                Role::Text,
-                &entry.words(),
-            );
-        }
     }
 }

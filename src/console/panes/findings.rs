@@ -171,7 +171,7 @@ impl<'a> FindingsSheet<'a> {
     /// The rows above the findings.
     fn head(&self, scene: &Scene<'_>, width: u16) -> u16 {
         let below = if self.is_calm {
-            stuck_vip(scene, width).len()
+            stuck_vip(scene, width).len() + calm::recent_changes(scene).len()
         } else {
             0
         };
@@ -234,7 +234,7 @@ fn height(blocks: &[Block]) -> usize {
 
 /// A symptom is shown in full if something changed just before it, even as a note.
 fn follows_change(finding: &Finding) -> bool {
-    finding.is_live_symptom() && !finding.just_before.is_empty()
+    finding.is_live_symptom() && !finding.changed.is_empty()
 }
 
 /// Info, and what is accepted or muted, takes one line until it is selected.
@@ -267,7 +267,7 @@ struct Block {
     gap: u16,
 }
 
-/// A finding as lines: its sentence, its likeliest cause or evidence, and its keys if it is
+/// A finding as lines: its sentence, its cause or evidence, and its keys if it is
 /// selected.
 fn block(
     scene: &Scene<'_>,
@@ -337,18 +337,18 @@ fn block(
 }
 
 /// The width of a label, with the space after it.
-const LABEL: usize = 7;
+const LABEL: usize = 8;
 
 /// What stands below a title, each with its label. The evidence is left to the details.
 fn details(finding: &Finding, is_selected: bool) -> Vec<(&'static str, String)> {
     if let Some(reason) = &finding.accepted {
         return vec![("known", reason.clone())];
     }
-    let cause = finding.explanation();
+    let cause = finding.explanation().map(|cause| ("cause", cause));
     let effect = finding.impact.first().map(|it| ("effect", it.clone()));
-    let changes = finding.just_before.iter().enumerate();
-    let mut changes =
-        changes.map(|(place, change)| (if place == 0 { "before" } else { "" }, change.to_string()));
+    let changes = finding.changed.iter().enumerate();
+    let mut changes = changes
+        .map(|(place, change)| (if place == 0 { "changed" } else { "" }, change.to_string()));
     if !is_selected {
         let lines: Vec<_> = cause.into_iter().chain(changes.next()).collect();
         return if lines.is_empty() {

@@ -17,7 +17,8 @@ use crate::widgets::{paint, words};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
-use rmqtop_diagnosis::Change;
+use rmqtop_model::ChangeKind;
+
 use rmqtop_history::Incident;
 use rmqtop_model::definitions::catalog::MOST_BINDINGS;
 use rmqtop_model::queues::depths::FEW;
@@ -35,7 +36,7 @@ pub(super) static PANE: PaneSpec = PaneSpec {
         command: CommandSpec::pane(
             "timeline",
             &["0"],
-            "The incidents of the last day, and what has changed since: states, findings, runs, topology and access.",
+            "The incidents of the last day, and what has changed since: states, findings, runs, clients, settings and files.",
         ),
         hint: "<earlier> and <later> step the whole console through the last half hour",
         list: &Timeline,
@@ -152,27 +153,26 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     if let Some(cause) = &entry.cause {
         page.say(Role::Dim, cause);
     }
-    if let Event::Cluster(change) = &entry.what
-        && let Change::Policy { from, to, .. } = &**change
-    {
-        page.say(
-            Role::Dim,
-            "it may be a minute older: policies are read rarely outside their pane",
-        );
-        page.figure("before", from.as_ref().map(ToString::to_string));
-        page.figure("after", to.as_ref().map(ToString::to_string));
+    if let Event::Cluster(change) = &entry.what {
+        values(page, change);
+        // These are about more than their subject.
+        if matches!(&**change, ChangeKind::File { .. })
+            || matches!(&**change, ChangeKind::QueuePolicy { queues, .. } if queues.len() > 1)
+        {
+            return;
+        }
     }
-    if let Event::Topology(change) = &entry.what
-        && **about == Subject::Clients
-    {
+    if let Event::Group(change) = &entry.what {
         return page.some(change.members(), MEMBERS, |page, name| {
             page.say(Role::Dim, name);
         });
     }
-    if let Event::Cluster(change) = &entry.what
-        && let Some(finding) = change.finding()
-    {
-        evidence(page, "Evidence while it was open", &finding.evidence);
+    if let Event::Finding(change) = &entry.what {
+        evidence(
+            page,
+            "Evidence while it was open",
+            &change.finding().evidence,
+        );
     }
     if page.preview_rows().is_some() {
         return present_evidence(page, about);
@@ -193,6 +193,27 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
         );
     }
     page.part(about);
+}
+
+/// The old and new values that do not fit into the sentence of a change.
+fn values(page: &mut Page<'_>, change: &ChangeKind) {
+    if let ChangeKind::Policy { from, to, .. } = change {
+        page.say(
+            Role::Dim,
+            "it may be a minute older: policies are read rarely outside their pane",
+        );
+        page.figure("before", from.as_ref().map(ToString::to_string));
+        page.figure("after", to.as_ref().map(ToString::to_string));
+    } else if let ChangeKind::File { from, to, .. } = change {
+        for (heading, lines) in [("Removed", from), ("Added", to)] {
+            page.heading(heading);
+            page.some(lines, MEMBERS, Page::verbatim);
+        }
+    } else if let ChangeKind::QueuePolicy { queues, .. } = change
+        && queues.len() > 1
+    {
+        page.some(queues, MEMBERS, |page, queue| page.verbatim(&queue.0));
+    }
 }
 
 fn evidence(page: &mut Page<'_>, heading: &str, lines: &[String]) {

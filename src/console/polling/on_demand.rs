@@ -8,25 +8,18 @@ use crate::fleet::ClusterLine;
 use crate::state::App;
 use crate::state::effect::Effect;
 use rmqtop_diagnosis::Rule;
+use rmqtop_diagnosis::findings::background;
 use rmqtop_diagnosis::findings::{follow_up, needs};
 use rmqtop_model::clients::activity;
 use rmqtop_model::clients::connections::FEW;
 use rmqtop_model::queues::is_stopped;
-use rmqtop_model::{
-    Catalog, Demand, IntoTree, Moment, Pace, Resource, SourceId, SourceKind, Subject,
-};
+use rmqtop_model::{Demand, IntoTree, Moment, Pace, Resource, SourceId, SourceKind, Subject};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
 /// The minimum time between two polls of another cluster.
 const PAUSE: Duration = Duration::from_secs(30);
-
-/// How often the catalog and the consumers are read while they are not on screen.
-const BACKGROUND: Duration = Duration::from_secs(60);
-
-/// A list whose length stays the same gets one part in this many of the time.
-const UNCHANGED_SHARE: u32 = 1000;
 
 /// Two rounds of the brokers' statistics.
 const SETTLING: Duration = Duration::from_secs(11);
@@ -240,78 +233,26 @@ impl App {
         self.model.directory.lacks_addresses && self.model.has_session_tables()
     }
 
-    /// Whether the brokers' counts show that the last list of this kind is out of date.
-    fn has_outgrown(&self, kind: SourceKind, now: Moment) -> bool {
-        let model = &self.model;
-        let objects = model.figures(now).objects;
-        let (listed, counted) = if kind == SourceKind::Channels {
-            (
-                model.channels.last().map(|page| page.rows.len()),
-                objects.channels,
-            )
-        } else if kind == SourceKind::Connections {
-            (
-                model.connections.last().map(|page| page.rows.len()),
-                objects.connections,
-            )
-        } else {
-            (
-                model.subscriptions.last().map(|known| known.clients.len()),
-                objects.connections,
-            )
-        };
-        listed
-            .zip(counted)
-            .is_none_or(|(listed, counted)| counted.abs_diff(listed as u64) > counted / 50)
-    }
-
-    /// What the timeline and the Overview need, at most once a minute, where that costs the broker little.
+    /// What the log of changes and the Overview need now and then, where that costs the broker little.
     fn due_in_background(&self, now: Moment) -> Vec<SourceKind> {
         let model = &self.model;
-        if model
-            .sources
-            .get(&(SourceKind::Queues, None))
-            .is_none_or(|it| it.failure.is_some())
-            || model.counts_apart
-        {
-            return Vec::new();
-        }
-        let consumers = model.figures(now).objects.consumers;
-        let names_consumers = self.pane() == self.panes.home
-            && consumers.is_some_and(|count| (1..=FEW).contains(&count))
-            && model
-                .connection_count(now)
-                .is_some_and(|count| count <= FEW);
-        let is_due = |kind: &SourceKind| {
-            let status = model.sources.get(&(*kind, None));
-            status.is_none_or(|status| {
-                // No count shows a new binding or permission.
-                let longest = BACKGROUND * if *kind == SourceKind::Catalog { 5 } else { 10 };
-                let unchanged = (status.took * UNCHANGED_SHARE).clamp(BACKGROUND, longest);
-                let age = now.since(status.attempted_at);
-                age >= unchanged || (age >= BACKGROUND && self.has_outgrown(*kind, now))
-            })
-        };
-        let catalog =
-            (!model.catalog.last().is_some_and(Catalog::is_large)).then_some(SourceKind::Catalog);
-        let wanted = catalog
-            .into_iter()
-            .chain(names_consumers.then_some(SourceKind::Subscriptions))
-            .chain((names_consumers && self.lacks_addresses()).then_some(SourceKind::Sessions))
-            .chain(
-                (self.pane() == self.panes.home && self.has_streams())
-                    .then_some(SourceKind::StreamClients),
-            )
-            .chain(
-                [SourceKind::Connections, SourceKind::Channels]
-                    .into_iter()
-                    .filter(|_| {
-                        names_consumers
-                            && self.shows_busiest_applications()
-                            && model.figures(now).objects.channels <= Some(FEW)
-                    }),
+        let mut wanted = Vec::new();
+        if self.pane() == self.panes.home && background::can_list(model) {
+            let objects = model.figures(now).objects;
+            let names_consumers =
+                objects.consumers > Some(0) && background::has_few_clients(model, now);
+            wanted.extend(
+                (names_consumers && self.lacks_addresses()).then_some(SourceKind::Sessions),
             );
-        wanted.filter(is_due).collect()
+            wanted.extend(self.has_streams().then_some(SourceKind::StreamClients));
+            if names_consumers && self.shows_busiest_applications() && objects.channels <= Some(FEW)
+            {
+                wanted.extend([SourceKind::Connections, SourceKind::Channels]);
+            }
+        }
+        wanted.retain(|kind| background::is_due(model, *kind, now));
+        wanted.extend(background::sources(model, now));
+        wanted
     }
 
     /// Polls the subject whose details or list are on screen, even behind a menu; `None` if it is

@@ -3,31 +3,35 @@
 
 mod cause;
 mod depth;
+mod findings;
+mod groups;
 mod late;
 mod passing;
 mod retention;
 mod run_note;
 #[cfg(test)]
 mod tests;
-mod topology;
 
 pub(crate) use depth::DeepestQueues;
 pub(crate) use run_note::RunNote;
 
 use jiff::Timestamp;
-use rmqtop_diagnosis::Trait;
-use rmqtop_diagnosis::timeline::names;
-use rmqtop_diagnosis::{Change, Differences, Finding, VipState};
+use rmqtop_diagnosis::Finding;
+use rmqtop_diagnosis::FindingChange;
+use rmqtop_diagnosis::OpenFindings;
+use rmqtop_model::Change;
+use rmqtop_model::ChangeKind;
+use rmqtop_model::VipState;
+use rmqtop_model::changes::change::holder_names as names;
 use rmqtop_model::text::format::short_age;
 use rmqtop_model::{
-    HostName, IntoTree, MetricsHistory, Model, Moment, NodeName, NodeState, RunId, SourceKind,
-    Subject, VipVerdict,
+    HostName, IntoTree, MetricsHistory, Model, Moment, NodeName, NodeState, RunId, Subject,
+    VipVerdict,
 };
 use rmqtop_runbooks::RunOutcome;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::time::Duration;
-use topology::TopologyChange;
 
 /// The longest action that leaves room for its outcome on a narrow screen, in bytes.
 pub(crate) const SHORT_ACTION: usize = 40;
@@ -35,13 +39,15 @@ pub(crate) const SHORT_ACTION: usize = 40;
 /// The observed changes.
 #[derive(Debug, Clone, Default)]
 pub struct Changes {
-    last: Differences,
+    open: OpenFindings,
     /// The open findings that have no entry, because their family has one.
     folded: BTreeSet<(String, Subject)>,
     /// Boxed, so that the spare room of the ring costs little.
     entries: VecDeque<Box<TimelineEntry>>,
     /// When the latest move of a VIP happened that is no longer kept.
     pub(crate) dropped_move: Option<Timestamp>,
+    /// The end of the last pause.
+    resumed: Option<Moment>,
     /// The total number of entries ever added.
     count: u64,
     states: BTreeMap<NodeName, Moment>,
@@ -53,14 +59,7 @@ pub struct Changes {
     answered: usize,
     /// The number of the latest move whose cause is settled.
     explained: Option<u64>,
-    /// The lists that have not been read since the last pause, and when they were read before it.
-    unread: Vec<(SourceKind, Option<Moment>)>,
-    /// When the rare lists were last read.
-    listed: [Option<Moment>; 3],
-    /// The queues and the catalog as they were last compared.
-    topology: rmqtop_model::Topology,
-    /// The ready messages and the leader of each queue that delivers nothing, by its fingerprint.
-    backlogs: std::collections::HashMap<u64, (u64, Option<NodeName>)>,
+
     /// The metrics of the last few minutes.
     pub history: MetricsHistory,
     /// The deepest queues, and those that grow fastest.
@@ -93,8 +92,9 @@ pub struct TimelineEntry {
 /// The kind of a timeline entry: a cluster change, or one of our runs.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
-    /// The cluster.
-    Cluster(Box<Change>),
+    /// An entry of the log of changes.
+    Cluster(Box<ChangeKind>),
+    Finding(Box<FindingChange>),
     /// A run on this cluster.
     Run {
         /// The run's id.
@@ -104,8 +104,7 @@ pub enum Event {
         /// The run's outcome; `None` if this entry marks its start.
         outcome: Option<RunOutcome>,
     },
-    /// A queue, an exchange, a binding, a user or a permission.
-    Topology(TopologyChange),
+    Group(groups::ChangeGroup),
     /// An incident from before the console was started.
     Incident(std::sync::Arc<rmqtop_history::Incident>),
 }
@@ -153,7 +152,7 @@ impl TimelineEntry {
         let Event::Cluster(change) = &self.what else {
             return None;
         };
-        let Change::Vip {
+        let ChangeKind::Vip {
             address,
             to,
             left: Some(from),
@@ -194,9 +193,10 @@ impl TimelineEntry {
         };
         match (&self.what, self.vip_move()) {
             (_, Some(seen)) => seen.words() + &self.duration(),
-            (Event::Cluster(change), None) => dated(change.words()),
+            (Event::Cluster(change), None) => dated(change.to_string()),
+            (Event::Finding(change), None) => dated(change.to_string()),
             (Event::Incident(incident), None) => incident.summary(),
-            (Event::Topology(change), None) => dated(change.words()),
+            (Event::Group(group), None) => dated(group.to_string()),
             (
                 Event::Run {
                     action, outcome, ..
@@ -218,128 +218,110 @@ impl TimelineEntry {
 }
 
 impl Changes {
-    /// Compares the model with its previous state. `run` is the run in progress on this cluster.
+    /// Adds what the model has logged, and how the findings have changed. `run` is the run in progress on this cluster.
     pub fn look(
         &mut self,
         model: &Model,
+        logged: &[Change],
         findings: &[Finding],
         run: Option<&RunNote>,
         now: Moment,
     ) -> News {
         self.depth.look(model, now);
         self.history.take_sample(model, self.depth.unavailable, now);
-        let mut found = self.last.look(model, findings, now);
-        found.retain(|change| !self.is_folded(change));
-        let halves = found
-            .iter_mut()
-            .filter_map(|it| self.join_moves(it, model, now));
-        let halves: Vec<TimelineEntry> = halves.collect();
-        let answered = model.sources.values();
-        let answered = answered.filter(|status| status.answered_at.is_some());
-        let answered = answered.count();
+        let mut of_findings = self.open.look(model, findings, now);
+        of_findings.retain(|change| !self.is_folded(change));
+        let answered = model
+            .sources
+            .values()
+            .filter(|status| status.answered_at.is_some())
+            .count();
         let is_first = std::mem::replace(&mut self.answered, answered) != answered;
-        let news = if found.is_empty() && !is_first {
+        let listed = logged.iter().filter(|change| is_listed(&change.kind));
+        let (grouped, single): (Vec<&Change>, Vec<&Change>) =
+            listed.partition(|change| groups::topic(&change.kind).is_some());
+        // Clients come and go all day, which must not keep the console from resting.
+        let news = if single.is_empty() && of_findings.is_empty() && !is_first {
             News::None
         } else {
             News::Some
         };
-        let cluster = model.subject();
-        let found = found.into_iter().filter(|change| !self.learns(change));
-        let found = found.filter(is_seen_to_change);
-        let found: Vec<(Subject, Change)> = found
-            .map(|change| (change.subject(&cluster), change))
-            .collect();
-        for (subject, change) in &found {
-            // The first answers only refine a state that began before the console.
-            if let Change::Node { node, from, .. } = change
-                && (self.states.contains_key(node) || *from == Some(NodeState::Running))
-            {
-                self.states.insert(node.clone(), now);
-            }
-            let passed = self.forget_passing(subject, change, now) || self.settle_move(change, now);
-            if !(self.is_announced(&found, subject, change) || passed || goes_on(change, &found)) {
-                let unseen_for = self.unseen_for(change, model, now);
-                let cause = self.dropped_by_move(change, now);
-                let cause = cause.or_else(|| cause::of(subject, change, findings, run));
-                let cause = cause.or_else(|| self.beside_run(change, run, unseen_for, now));
-                let what = Event::Cluster(Box::new(change.clone()));
-                self.add(what, subject.clone(), cause, now);
-                if let Some(entry) = self.entries.back_mut() {
-                    entry.unseen_for = unseen_for;
-                    entry.complete(&halves);
-                }
-            }
+        let mut states = Vec::new();
+        for change in single {
+            states.extend(self.add_change(change, model, findings, run, now));
         }
-        self.look_at_topology(model, run, now);
-        self.note_lists(model);
-        self.follow_late_lists(model, now);
+        self.add_findings(&of_findings, &states, findings, run, now);
+        let cause = run.map(|run| format!("seen during the run {}", run.words));
+        self.add_grouped(&grouped, model, cause.as_ref(), now);
         self.explain_move(model, run, now);
         self.explain_faults(findings, now);
         news
     }
 
-    /// Whether to leave a finding out because `found` has a new state for its subject; the finding then
-    /// appears as the cause of that state. A finding's end is listed whenever its start was.
-    fn is_announced(
+    /// Returns its subject, if it is the new state of a member, a VIP or a server.
+    fn add_change(
         &mut self,
-        found: &[(Subject, Change)],
-        subject: &Subject,
         change: &Change,
-    ) -> bool {
-        let Some(finding) = change.finding() else {
-            return false;
-        };
-        let key = (finding.id.clone(), finding.subject.clone());
-        if matches!(change, Change::FindingClosed { now: None, .. }) {
-            return self.announced.remove(&key);
+        model: &Model,
+        findings: &[Finding],
+        run: Option<&RunNote>,
+        now: Moment,
+    ) -> Option<Subject> {
+        let mut kind = change.kind.clone();
+        let half = self.join_moves(&mut kind, model, now);
+        if self.learns(&kind) || kind.is_first_sighting() {
+            return None;
         }
-        let has_state = found.iter().any(|(other, it)| {
-            matches!(
-                it,
-                Change::Node { .. } | Change::Vip { .. } | Change::Server { .. }
-            ) && other.is_about(subject)
-        });
-        if matches!(change, Change::FindingClosed { .. }) {
-            return has_state || self.announced.contains(&key);
+        let subject = kind.subject(model);
+        // The first answers only refine a state that began before the console.
+        if let ChangeKind::Node { node, from, .. } = &kind
+            && (self.states.contains_key(node) || *from == Some(NodeState::Running))
+        {
+            self.states.insert(node.clone(), now);
         }
-        // A finding that changes severity closes and reopens at once; count that as one change.
-        let is_old = found.iter().any(|(_, it)| {
-            matches!(it, Change::FindingClosed { finding: old, .. }
-                if old.id == finding.id && old.subject == finding.subject)
-        });
-        if is_old && !self.announced.contains(&key) {
-            return true;
+        let is_state = matches!(
+            kind,
+            ChangeKind::Node { .. } | ChangeKind::Vip { .. } | ChangeKind::Server { .. }
+        );
+        if !(self.forget_passing(&subject, &kind, now) || self.settle_move(&kind, now)) {
+            let cause = if is_state {
+                cause::of_state(&subject, &kind, findings, run)
+            } else {
+                cause::of_leaders(&kind, findings)
+            };
+            let cause = cause.or_else(|| self.beside_run(change, run, now));
+            self.add(Event::Cluster(Box::new(kind)), subject.clone(), cause, now);
+            self.date_last(change.unseen_for);
+            if let Some((entry, half)) = self.entries.back_mut().zip(half) {
+                entry.complete(&half);
+            }
         }
-        if has_state {
-            self.announced.insert(key);
-        } else {
-            self.announced.remove(&key);
-        }
-        has_state
+        is_state.then_some(subject)
     }
 
     /// Whether a state is known for the first time, which is not a change in the cluster.
-    fn learns(&mut self, change: &Change) -> bool {
-        let (about, was_unknown, is_unknown) = if let Change::Node { node, from, to } = change {
-            let was_unknown = *from == Some(NodeState::Unknown);
-            (
-                Subject::Node(node.clone()),
-                was_unknown,
-                *to == NodeState::Unknown,
-            )
-        } else if let Change::Vip {
-            address,
-            from,
-            to,
-            left: None,
-        } = change
-        {
-            let is_unknown = |state: &VipState| state.verdict == VipVerdict::Unknown;
-            let was_unknown = from.as_ref().is_some_and(is_unknown);
-            (Subject::Vip(*address), was_unknown, is_unknown(to))
-        } else {
-            return false;
-        };
+    fn learns(&mut self, change: &ChangeKind) -> bool {
+        let (about, was_unknown, is_unknown) =
+            if let ChangeKind::Node { node, from, to, .. } = change {
+                let was_unknown = *from == Some(NodeState::Unknown);
+                (
+                    Subject::Node(node.clone()),
+                    was_unknown,
+                    *to == NodeState::Unknown,
+                )
+            } else if let ChangeKind::Vip {
+                address,
+                from,
+                to,
+                left: None,
+            } = change
+            {
+                let is_unknown = |state: &VipState| state.verdict == VipVerdict::Unknown;
+                let was_unknown = from.as_ref().is_some_and(is_unknown);
+                (Subject::Vip(*address), was_unknown, is_unknown(to))
+            } else {
+                return false;
+            };
         if is_unknown {
             return was_unknown;
         }
@@ -350,7 +332,7 @@ impl Changes {
     pub fn add(&mut self, what: Event, about: Subject, cause: Option<String>, now: Moment) {
         let run = match &what {
             Event::Run { action, .. } => Some(RunNote::from_command_line(action)),
-            Event::Cluster(_) | Event::Topology(_) | Event::Incident(_) => None,
+            Event::Cluster(_) | Event::Finding(_) | Event::Group(_) | Event::Incident(_) => None,
         };
         self.push(what, about, cause, run, now);
     }
@@ -400,8 +382,9 @@ impl Changes {
         let entries = self.entries.iter().filter(|entry| entry.at <= at);
         let states = self.states.iter().filter(|(_, since)| **since <= at);
         Self {
+            resumed: self.resumed,
             explained: self.explained,
-            last: Differences::default(),
+            open: OpenFindings::default(),
             folded: BTreeSet::new(),
             entries: entries.cloned().collect(),
             dropped_move: self.dropped_move,
@@ -412,10 +395,6 @@ impl Changes {
             known: self.known.clone(),
             announced: self.announced.clone(),
             answered: self.answered,
-            unread: Vec::new(),
-            listed: self.listed,
-            topology: self.topology.clone(),
-            backlogs: std::collections::HashMap::new(),
             history: self.history.until(at),
             depth,
         }
@@ -442,30 +421,17 @@ impl Changes {
     }
 }
 
-/// Whether a partition ends only because another rule now reports it, as when its sides meet again.
-fn goes_on(change: &Change, found: &[(Subject, Change)]) -> bool {
-    let Change::FindingClosed {
-        finding: old,
-        now: None,
-        ..
-    } = change
-    else {
-        return false;
-    };
-    let takes_over = |(subject, other): &(Subject, Change)| {
-        *subject == old.subject
-            && matches!(other, Change::FindingOpened { finding } if finding.rule.has(Trait::Partition))
-    };
-    old.rule.has(Trait::Partition) && found.iter().any(takes_over)
-}
-
-/// Leaves out first sightings, which are no changes, and `VipMoved`, because `Vip` says the same.
-fn is_seen_to_change(change: &Change) -> bool {
-    !matches!(
-        change,
-        Change::VipMoved { .. }
-            | Change::Vip { from: None, .. }
-            | Change::Node { from: None, .. }
-            | Change::Server { from: None, .. }
-    )
+/// `Vip` says all that `VipMoved` does, and the details of a queue tell how many consumers each application has.
+fn is_listed(change: &ChangeKind) -> bool {
+    let is_only_count =
+        matches!(change, ChangeKind::Consumers { from, to, .. } if from.has_same_clients(to));
+    !is_only_count
+        && !matches!(
+            change,
+            ChangeKind::VipMoved { .. }
+                | ChangeKind::NodeStarted {
+                    is_restart: false,
+                    ..
+                }
+        )
 }

@@ -5,8 +5,10 @@ use super::glyphs::Glyph;
 use crate::state::flags::Flag;
 use crate::state::timeline::{Event, TimelineEntry};
 use crate::theme::Role;
-use rmqtop_diagnosis::{Change, Finding, Severity};
+use rmqtop_diagnosis::FindingChange;
+use rmqtop_diagnosis::{Finding, Severity};
 use rmqtop_forecast::Standing;
+use rmqtop_model::ChangeKind;
 use rmqtop_model::cluster::node;
 use rmqtop_model::cluster::partition::PARTITIONED;
 use rmqtop_model::{
@@ -200,34 +202,8 @@ pub fn vip(verdict: VipVerdict) -> Mark {
 pub fn change(entry: &TimelineEntry) -> Mark {
     let words = entry.words();
     let of = match &entry.what {
-        Event::Cluster(change) => match &**change {
-            Change::Vip { to, .. } => vip(to.verdict),
-            Change::Node { to, .. } => state(*to),
-            Change::Server { to, .. } => status(to),
-            Change::Source { error: Some(_), .. }
-            | Change::FindingClosed {
-                now: None,
-                is_out_of_sight: true,
-                ..
-            } => Mark::new(Glyph::Unknown, Role::Unknown, ""),
-            Change::FindingOpened { finding } => headline(
-                &finding.title,
-                finding.severity,
-                finding.expected,
-                finding.accepted.is_some(),
-            ),
-            Change::FindingClosed { now: None, .. } | Change::Source { .. } => {
-                Mark::new(Glyph::Well, Role::Dim, "")
-            }
-            Change::VipMoved { .. }
-            | Change::Leaders { .. }
-            | Change::Policy { .. }
-            | Change::Connections { .. } => Mark::new(Glyph::Info, Role::Text, ""),
-            Change::FindingClosed { now: Some(now), .. } => {
-                let (glyph, role) = severity(Some(*now));
-                Mark::new(glyph, role, "")
-            }
-        },
+        Event::Cluster(change) => cluster_change(change),
+        Event::Finding(change) => finding_change(change),
         Event::Run {
             outcome: Some(outcome),
             ..
@@ -235,10 +211,45 @@ pub fn change(entry: &TimelineEntry) -> Mark {
         Event::Incident(incident) if !incident.is_routine() => {
             Mark::new(Glyph::Warning, Role::Warn, "")
         }
-        Event::Topology(_) | Event::Incident(_) => Mark::new(Glyph::Info, Role::Text, ""),
+        Event::Group(_) | Event::Incident(_) => Mark::new(Glyph::Info, Role::Text, ""),
         Event::Run { outcome: None, .. } => Mark::new(Glyph::Info, Role::Accent, ""),
     };
     Mark { words, ..of }
+}
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others are neither good nor bad"
+)]
+fn cluster_change(change: &ChangeKind) -> Mark {
+    match change {
+        ChangeKind::Vip { to, .. } => vip(to.verdict),
+        ChangeKind::Node { to, .. } => state(*to),
+        ChangeKind::Server { to, .. } => status(to),
+        ChangeKind::Source { error: Some(_), .. } => Mark::new(Glyph::Unknown, Role::Unknown, ""),
+        ChangeKind::Source { error: None, .. } => Mark::new(Glyph::Well, Role::Dim, ""),
+        _ => Mark::new(Glyph::Info, Role::Text, ""),
+    }
+}
+
+fn finding_change(change: &FindingChange) -> Mark {
+    match change {
+        FindingChange::Opened { finding } => headline(
+            &finding.title,
+            finding.severity,
+            finding.expected,
+            finding.accepted.is_some(),
+        ),
+        FindingChange::Closed { now: Some(now), .. } => {
+            let (glyph, role) = severity(Some(*now));
+            Mark::new(glyph, role, "")
+        }
+        FindingChange::Closed {
+            is_out_of_sight: true,
+            ..
+        } => Mark::new(Glyph::Unknown, Role::Unknown, ""),
+        FindingChange::Closed { .. } => Mark::new(Glyph::Well, Role::Dim, ""),
+    }
 }
 
 /// The symbol and the role of a severity; `None` means that nothing is wrong.

@@ -1,48 +1,35 @@
 //! The typed lines of a finding: causes, next steps and evidence. Their `Display` makes the sentences, and nothing
 //! reads those back.
 
+use crate::causes::fact::Fact;
 use crate::remedies::remedy::Remedy;
-use rmqtop_model::{Aim, SourceKind};
+use rmqtop_model::Aim;
 use rmqtop_runbooks::{Advice, AdvicePart, Suggestion, advice};
 use std::fmt;
 
-/// Why something is wrong, what to do about it, or both. No text becomes a cause without its proof, or the
-/// observation that speaks for it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Why something is wrong, what to do about it, or both.
+#[derive(Debug, Clone, PartialEq)]
 pub struct Cause {
     pub why: Option<Why>,
     pub step: Option<NextStep>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum Why {
-    Proved(Proof, String),
-    Suspected {
-        /// The observation that speaks for it.
-        sign: String,
-        guess: String,
-        /// The observation that would rule it out.
-        wrong_if: String,
-    },
-    /// With what can be said all the same.
+    Fact(Fact),
+    /// With what was seen all the same.
     NotKnown(Option<String>),
 }
 
-/// Where a cause was read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Proof {
-    Reading(SourceKind),
-    /// A broker's own words.
-    Log,
-    /// The journal of a run.
-    Journal,
-    /// The configuration of rmqtop.
-    Configuration,
+impl From<Fact> for Cause {
+    fn from(fact: Fact) -> Self {
+        Why::Fact(fact).into()
+    }
 }
 
-impl From<SourceKind> for Proof {
-    fn from(kind: SourceKind) -> Self {
-        Self::Reading(kind)
+impl Fact {
+    pub(crate) fn then(self, step: impl Into<NextStep>) -> Cause {
+        Cause::from(self).then(step)
     }
 }
 
@@ -66,21 +53,9 @@ pub enum Evidence {
 }
 
 impl Cause {
-    pub(crate) fn proved(proof: impl Into<Proof>, words: impl Into<String>) -> Self {
-        Why::Proved(proof.into(), words.into()).into()
-    }
-
-    /// A guess, with the observation that speaks for it and the one that would rule it out.
-    pub(crate) fn suspected(
-        sign: impl Into<String>,
-        guess: impl Into<String>,
-        wrong_if: impl Into<String>,
-    ) -> Self {
-        Self::from(Why::Suspected {
-            sign: sign.into(),
-            guess: guess.into(),
-            wrong_if: wrong_if.into(),
-        })
+    /// The cause is not known, but this was seen.
+    pub(crate) fn unexplained(seen: impl Into<String>) -> Self {
+        Why::NotKnown(Some(seen.into())).into()
     }
 
     /// The cause is not known, and `step` would find it.
@@ -93,27 +68,11 @@ impl Cause {
         Self { step, ..self }
     }
 
-    pub const fn is_guess(&self) -> bool {
-        matches!(self.why, Some(Why::Suspected { .. }))
-    }
-
-    pub const fn proof(&self) -> Option<Proof> {
-        match self.why {
-            Some(Why::Proved(proof, _)) => Some(proof),
-            Some(Why::Suspected { .. } | Why::NotKnown(_)) | None => None,
+    pub const fn fact(&self) -> Option<&Fact> {
+        match &self.why {
+            Some(Why::Fact(fact)) => Some(fact),
+            Some(Why::NotKnown(_)) | None => None,
         }
-    }
-
-    pub(crate) fn wrong_if(&self) -> Option<&String> {
-        let Some(Why::Suspected { wrong_if, .. }) = &self.why else {
-            return None;
-        };
-        Some(wrong_if)
-    }
-
-    /// What would prove it wrong, if it is only suspected.
-    pub fn disproof(&self) -> Option<String> {
-        Some(format!("ruled out if {}", self.wrong_if()?))
     }
 }
 
@@ -182,8 +141,7 @@ impl fmt::Display for Cause {
 impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Proved(_, words) => f.write_str(words),
-            Self::Suspected { sign, guess, .. } => write!(f, "{sign}: {guess}"),
+            Self::Fact(fact) => fact.fmt(f),
             Self::NotKnown(None) => f.write_str("not known"),
             Self::NotKnown(Some(words)) => write!(f, "not known: {words}"),
         }

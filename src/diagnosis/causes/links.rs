@@ -1,6 +1,5 @@
 //! Puts each finding below the one that explains it. A check may say which state its finding only shows; for symptoms,
-//! a table says which kinds can lead to which, and `changes::causality` decides whether one has. What merely began at the
-//! same time is mentioned, and keeps its own line.
+//! a table says which kinds can lead to which, and `changes::causality` decides whether one has.
 
 use super::cause::Why;
 use super::footprints::{self, blocks_all_clients, takes_members};
@@ -29,8 +28,7 @@ struct Linker<'a> {
 
 enum Verdict {
     Below(Root, CausalLink),
-    /// With the title of the errors that began at the same time.
-    Beside(String),
+
     Alone,
 }
 
@@ -55,20 +53,14 @@ pub(crate) fn link(model: &Model, findings: &mut [Finding], now: Moment) {
         match verdict {
             Verdict::Below(root, link) => {
                 if finding.rule.has(Trait::Symptom) || finding.blames_peers {
-                    finding.causes.retain(|cause| {
-                        cause.why != Some(Why::NotKnown(None)) && !cause.is_guess()
-                    });
+                    finding
+                        .causes
+                        .retain(|cause| cause.why != Some(Why::NotKnown(None)));
                 }
                 confirmed.extend((finding.rule == Rule::F2).then(|| root.clone()));
                 (finding.consequence_of, finding.link) = (Some(root), Some(link));
             }
-            // Traffic may stop because a job has ended, but a job that has ended causes no errors.
-            Verdict::Beside(title) => {
-                finding.severity = finding.severity.max(Severity::Warning);
-                finding
-                    .evidence
-                    .push(format!("at the same time: {title}").into());
-            }
+
             Verdict::Alone => {}
         }
     }
@@ -115,26 +107,17 @@ impl Linker<'_> {
             .filter(|cause| cause.rule != effect.rule && !cause.is_quiet());
         let linked =
             causes.filter_map(|cause| Some((self.origin(cause, effect)?.link_to(&own)?, cause)));
-        let (proved, near): (Vec<_>, Vec<_>) = linked.partition(|(link, cause)| {
+        let proved = linked.filter(|(link, cause)| {
             // An unknown entry may as well be an effect.
             *link > CausalLink::Coincides && cause.rule != Rule::F3
         });
         if let Some((link, cause)) = proved
-            .into_iter()
             .rev()
             .max_by_key(|(link, cause)| (cause.severity, *link))
         {
             return Verdict::Below(cause.as_root(), link);
         }
-        let mut signs = near
-            .into_iter()
-            .filter(|(_, cause)| is_of_errors(cause.rule) && cause.rule != Rule::A2);
-        match signs.next() {
-            Some((_, sign)) if matches!(effect.rule, Rule::F2 | Rule::F5 | Rule::Q4) => {
-                Verdict::Beside(sign.title.clone())
-            }
-            _ => Verdict::Alone,
-        }
+        Verdict::Alone
     }
 
     /// The footprint of `cause`, if its kind can lead to `effect`.

@@ -1,19 +1,19 @@
 //! A finding, and all that a check needs to build one. The passes in `findings` complete it; the console, the
 //! commands and the timeline read it.
 
-use super::claims::Claim;
+use crate::causes::fact::Fact;
+
 use super::{Age, Severity};
-use crate::causes::cause::{Cause, Evidence, NextStep, Proof, Why};
+use crate::causes::cause::{Cause, Evidence, NextStep, Why};
+use crate::causes::changed::NearChange;
 use crate::causes::footprints;
-use crate::causes::just_before::EarlierChange;
 use crate::remedies::next;
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, Trait};
 use jiff::Timestamp;
 use rmqtop_model::{
     CausalLink, ClientError, Diagnosis, FailureKind, Front, HostEntry, HostName, Model, Moment,
-    NodeName, Repair, SourceKind, Span, SpanState, Startup, StoppedActivity, Subject, Thing,
-    VhostName,
+    NodeName, Repair, Span, SpanState, Startup, StoppedActivity, Subject, Thing, VhostName,
 };
 use rmqtop_runbooks::advice::repairs;
 
@@ -49,10 +49,10 @@ pub struct Finding {
     pub touches: Vec<Thing>,
     /// What has stopped, for F2.
     pub(crate) activity: Option<StoppedActivity>,
-    /// What it says about its queue, which a newer list may contradict.
-    pub claim: Option<Claim>,
-    /// The latest first.
-    pub just_before: Vec<EarlierChange>,
+    /// Whether its messages are gone, for F1.
+    pub is_loss: bool,
+    /// The closest first.
+    pub changed: Vec<NearChange>,
     pub accepted: Option<String>,
     pub expected: bool,
     /// Whether a run has left it so on purpose.
@@ -119,8 +119,8 @@ impl Finding {
             span: Span::seen(Timestamp::UNIX_EPOCH),
             touches: Vec::new(),
             activity: None,
-            claim: None,
-            just_before: Vec::new(),
+            is_loss: false,
+            changed: Vec::new(),
             accepted: None,
             expected: false,
             is_by_run: false,
@@ -185,6 +185,7 @@ impl Finding {
                 "queues down"
             }
             None if self.rule == Rule::Q6 => "vhost down",
+            None if self.is_loss => "losing",
             None => self.rule.word(),
         }
     }
@@ -194,24 +195,25 @@ impl Finding {
         Some(self.runbook.as_ref()?.on(&self.subject))
     }
 
-    /// Its first cause, with a label that says whether that is a guess.
-    pub fn likeliest_cause(&self) -> Option<(&'static str, String)> {
-        self.causes.iter().find_map(|cause| {
-            Some((
-                if cause.is_guess() { "likely" } else { "cause" },
-                cause.why.as_ref()?.to_string(),
-            ))
-        })
+    /// Its first cause, or else what was seen of it, unless that adds nothing to its title.
+    pub fn explanation(&self) -> Option<String> {
+        let mut whys = self.causes.iter().filter_map(|cause| cause.why.as_ref());
+        let first = whys
+            .clone()
+            .find(|why| matches!(why, Why::Fact(_)))
+            .or_else(|| whys.find(|why| **why != Why::NotKnown(None)))?
+            .to_string();
+        (!self.title.ends_with(&first)).then_some(first)
     }
 
-    /// Its first cause for a short view, unless that adds nothing to its title.
-    pub fn explanation(&self) -> Option<(&'static str, String)> {
-        let has_words = self
-            .causes
-            .iter()
-            .any(|cause| !matches!(cause.why, None | Some(Why::NotKnown(None))));
-        self.likeliest_cause()
-            .filter(|(_, why)| has_words && !self.title.ends_with(why))
+    /// Whether it says that messages have stopped coming.
+    pub(crate) const fn lacks_input(&self) -> bool {
+        matches!(
+            self.activity,
+            Some(
+                StoppedActivity::Publishing | StoppedActivity::Arriving | StoppedActivity::Sending
+            )
+        )
     }
 
     /// Its own step, or else what helps with any finding of its rule. A consequence leaves that to its cause.
@@ -247,11 +249,6 @@ impl Finding {
         self.touching(vhosts.into_iter().cloned().map(Thing::Vhost))
     }
 
-    pub(crate) const fn claiming(mut self, claim: Claim) -> Self {
-        self.claim = Some(claim);
-        self
-    }
-
     /// Harmless entries that come only now and then are no sign of an outage, whenever they began.
     pub(crate) fn spanning(mut self, error: &ClientError) -> Self {
         self.blames_peers = error.latest.misses_peers();
@@ -284,9 +281,8 @@ impl Finding {
     pub(super) fn says_each_once(mut self) -> Self {
         for line in std::mem::take(&mut self.evidence) {
             let is_it = |cause: &Cause| match (&cause.why, &line) {
-                (Some(Why::Proved(_, why) | Why::NotKnown(Some(why))), Evidence::Fact(fact)) => {
-                    why == fact
-                }
+                (Some(Why::Fact(cause)), Evidence::Fact(fact)) => cause.to_string() == *fact,
+                (Some(Why::NotKnown(Some(seen))), Evidence::Fact(fact)) => seen == fact,
                 _ => false,
             };
             if !self.evidence.contains(&line) && !self.causes.iter().any(is_it) {
@@ -299,16 +295,6 @@ impl Finding {
     pub(crate) fn causes(mut self, causes: impl IntoIterator<Item = impl Into<Cause>>) -> Self {
         self.causes.extend(causes.into_iter().map(Into::into));
         self
-    }
-
-    /// Adds causes that were all read in one place.
-    pub(crate) fn proved_by(
-        self,
-        proof: impl Into<Proof>,
-        causes: impl IntoIterator<Item = impl Into<String>>,
-    ) -> Self {
-        let proof = proof.into();
-        self.causes(causes.into_iter().map(|words| Cause::proved(proof, words)))
     }
 
     /// Says what to do next; plain text is a manual step.
@@ -335,7 +321,9 @@ impl Finding {
     /// Puts the diagnosis before the other causes. It replaces their advice.
     pub(crate) fn diagnosed(mut self, startup: Startup<'_>, diagnosis: &Diagnosis) -> Self {
         self.drop_steps();
-        let cause = Cause::proved(SourceKind::StartFailure, &diagnosis.sentence);
+        let cause = Cause::from(Fact::StartFailure {
+            reason: diagnosis.sentence.clone(),
+        });
         self.causes.insert(0, cause);
         let step = match diagnosis.repair {
             Repair::Manual(_) => Some(NextStep::Manual(repairs::of_start(startup, diagnosis))),

@@ -1,10 +1,12 @@
 //! The sources that are read more often while a finding lasts, so that its repair shows soon. A calm cluster has none.
 
 use super::Severity;
+use super::background;
 use super::finding::Finding;
+use crate::rules::front::greetings;
 use crate::rules::{Rule, returning};
 use rmqtop_model::changes::span;
-use rmqtop_model::{Change, ChangeKind, Demand, Model, Moment, SourceKind, Subject, Switch};
+use rmqtop_model::{Change, ChangeKind, Demand, Model, Moment, SourceKind, Subject};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -27,7 +29,7 @@ pub fn sources(model: &Model, findings: &[Finding], now: Moment) -> BTreeSet<Sou
         kinds.extend(finding.rule.reads().iter().filter(is_rare));
         kinds
             .extend(matches!(finding.subject, Subject::Queue { .. }).then_some(SourceKind::Queues));
-        kinds.extend(unread_lists(model, finding));
+        kinds.extend(unread_lists(model, finding, now));
         // The logs tell whether a series goes on, and a limit's holder changes.
         let is_logged = finding.span.interval.is_some() && finding.rule != Rule::F9;
         kinds.extend(is_logged.then_some(SourceKind::Admission));
@@ -36,7 +38,8 @@ pub fn sources(model: &Model, findings: &[Finding], now: Moment) -> BTreeSet<Sou
         }
     }
     let stops = findings.iter().filter(|finding| finding.rule == Rule::F2);
-    kinds.extend(stops.flat_map(|finding| unread_lists(model, finding)));
+    kinds.extend(stops.flat_map(|finding| unread_lists(model, finding, now)));
+    kinds.extend(greetings::could_explain(model, findings).then_some(SourceKind::ServerGreetings));
     let mut changes = model.changes.entries();
     kinds.extend(
         changes
@@ -47,7 +50,7 @@ pub fn sources(model: &Model, findings: &[Finding], now: Moment) -> BTreeSet<Sou
 }
 
 /// The lists that may show what changed before a new finding.
-fn unread_lists(model: &Model, finding: &Finding) -> Vec<SourceKind> {
+fn unread_lists(model: &Model, finding: &Finding, now: Moment) -> Vec<SourceKind> {
     let is_older = |kind: &SourceKind| {
         let status = model.sources.get(&(*kind, None));
         finding.span.began.is_some()
@@ -56,7 +59,8 @@ fn unread_lists(model: &Model, finding: &Finding) -> Vec<SourceKind> {
     let catalog = model.catalog.last().filter(|catalog| !catalog.is_large());
     let catalog = catalog.map(|_| SourceKind::Catalog).into_iter();
     catalog
-        .chain([SourceKind::Policies])
+        .chain([SourceKind::Policies, SourceKind::ConfigFiles])
+        .chain(background::has_few_clients(model, now).then_some(SourceKind::Subscriptions))
         .filter(is_older)
         .collect()
 }
@@ -72,11 +76,14 @@ fn awaits_samples(model: &Model, change: &Change, now: Moment) -> bool {
     {
         return false;
     }
-    if let ChangeKind::Off(Switch::Consumers(vhost, name, _)) = &change.kind {
+    if let ChangeKind::Consumers {
+        vhost, queue: name, ..
+    } = &change.kind
+    {
         let row = model.queue_row(&Subject::queue(vhost, name));
         return row.is_some_and(|row| {
             row.figures().consumers == Some(0) && row.figures().published > Some(0.0)
         });
     }
-    returning::is_disruptive(&change.kind)
+    returning::disruption(&change.kind).is_some()
 }

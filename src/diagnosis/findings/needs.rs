@@ -7,13 +7,14 @@ use crate::rules::broker::admission::{self, denials};
 use crate::rules::broker::{near_limits, renamed, rising_memory, slow};
 use crate::rules::flow::clients;
 use crate::rules::front::balancer::door;
+use crate::rules::front::greetings;
 use crate::rules::front::vip;
 use crate::rules::queues::damage;
 use crate::rules::symptoms::{lagging, ports, reconnects, vanishing};
 use rmqtop_model::clients::connections::FEW;
 use rmqtop_model::{
-    Alarm, AlarmResource, Change, ChangeKind, Daemon, Model, Moment, NodeName, NodeState, Reading,
-    Route, SourceKind, UnitState, VipView,
+    Alarm, AlarmResource, Daemon, Model, Moment, NodeName, NodeState, Route, SourceKind, UnitState,
+    VipView,
 };
 use std::collections::BTreeSet;
 
@@ -61,7 +62,7 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
         let files = [SourceKind::ConfigFiles, SourceKind::Settings];
         kinds.extend(files.into_iter().filter(|kind| is_due(*kind)));
     }
-    kinds.extend(predates_reload(model, now).then_some(SourceKind::ConfigFiles));
+    kinds.extend(greetings::are_due(model, now).then_some(SourceKind::ServerGreetings));
     if is_due(SourceKind::Replicas) && damage::is_suspected(model, now) {
         kinds.push(SourceKind::Replicas);
     }
@@ -81,21 +82,6 @@ fn needs_connections(model: &Model, now: Moment) -> bool {
         || needs_clients(model, now)
         || applications::needs_connections(model, now)
         || (model.connection_count(now) <= Some(FEW) && reconnects::needs_connections(model, now))
-}
-
-/// Whether clients fail, and HAProxy has read its file since we did.
-fn predates_reload(model: &Model, now: Moment) -> bool {
-    let is_older = |change: &Change| {
-        let ChangeKind::HaproxyReloaded(host) = &change.kind else {
-            return false;
-        };
-        let read = model.config_files.get(host).and_then(Reading::seen_at);
-        read.is_some_and(|read| read.wall < change.at)
-    };
-    model.changes.entries().any(is_older)
-        && model
-            .client_errors(now)
-            .is_ok_and(|errors| !errors.is_empty())
 }
 
 /// Whether a run has changed the members since the streams were last asked for.

@@ -7,12 +7,16 @@ use crate::rules::Rule;
 use jiff::Timestamp;
 use rmqtop_model::{Subject, subject};
 use serde::Serialize;
+use std::time::Duration;
 
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FindingReport {
     #[serde(skip)]
     pub rule: Rule,
+    /// The time between its events, if it tells of repeated events and not of a state.
+    #[serde(skip)]
+    pub interval: Option<Duration>,
     /// Whether its queue is one of a family that its root names.
     #[serde(skip)]
     pub is_in_family: bool,
@@ -31,11 +35,9 @@ pub struct FindingReport {
     pub evidence: Vec<String>,
     /// How old the evidence is, by source.
     pub evidence_ages: Vec<Age>,
-    /// Likely causes, the likeliest first.
+    /// Its causes, each with the next step.
     pub causes: Vec<String>,
-    /// The causes that are only suspected, each with what would prove it wrong.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub suspected: Vec<SuspectedCause>,
+
     /// The runbook that fixes it.
     pub runbook: Option<Remedy>,
     /// When it was first seen, according to the history.
@@ -64,31 +66,17 @@ pub struct RootReport {
     pub subject: Subject,
 }
 
-/// Why something is wrong, or what to check next.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct SuspectedCause {
-    /// The sentence.
-    #[serde(rename = "cause")]
-    pub words: String,
-    /// The observation that would rule it out; `None` if the evidence proves it.
-    pub wrong_if: Option<String>,
-}
-
 impl Finding {
     /// Puts it into words.
     pub fn report(&self) -> FindingReport {
-        let suspected = self.causes.iter().filter(|cause| cause.is_guess());
-        let suspected = suspected.map(|cause| SuspectedCause {
-            words: cause.to_string(),
-            wrong_if: cause.wrong_if().cloned(),
-        });
         let changes = self
-            .just_before
+            .changed
             .iter()
-            .map(|change| format!("just before: {change}"));
+            .map(|change| format!("changed {change}"));
         let consequences = self.consequences.iter();
         FindingReport {
             rule: self.rule,
+            interval: self.span.interval,
             is_in_family: self.is_in_family,
             id: self.id().to_owned(),
             severity: self.severity,
@@ -103,7 +91,7 @@ impl Finding {
                 .collect(),
             evidence_ages: self.evidence_ages.clone(),
             causes: self.causes.iter().map(ToString::to_string).collect(),
-            suspected: suspected.collect(),
+
             runbook: self.runbook.clone(),
             first_seen: self.first_seen,
             accepted: self.accepted.clone(),

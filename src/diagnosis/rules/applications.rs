@@ -5,7 +5,8 @@ mod severity;
 use super::symptoms::{log_hints, repeats};
 use super::{Rule, define_check, holder};
 use crate::causes::links;
-use crate::findings::claims::Claim;
+use rmqtop_model::queues::{Listed, is_unavailable};
+
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::client_remedy;
@@ -163,14 +164,15 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 
 /// Whether the list of queues shows that what the last of these errors says is no longer so.
 pub(super) fn is_over(model: &Model, error: &ClientError) -> bool {
-    let claim = if error.misses_object() {
-        Claim::Missing
-    } else if error.reason == ErrorReason::QueueDown {
-        Claim::Unavailable
-    } else {
-        return false;
-    };
-    claim.is_contradicted(model, &root(error).subject, error.last)
+    let queue = root(error).subject;
+    match model.queue_since(&queue, error.last) {
+        Some(Listed::Row(row)) => {
+            error.misses_object()
+                || (error.reason == ErrorReason::QueueDown && !is_unavailable(row))
+        }
+        Some(Listed::Deleted) => error.reason == ErrorReason::QueueDown,
+        None => false,
+    }
 }
 
 fn by_severity<'a>(
@@ -321,7 +323,7 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
     let lifetime = error.lifetime.filter(|_| rule == Rule::A7);
     let waiting = waiting(model, error, now).filter(|_| severity == Severity::Critical);
     let (title, step) = idle_timeout(model, error).map_or_else(
-        || (error.describe(), client_remedy::advice(error, &model.aim)),
+        || (error.account(), client_remedy::advice(error, &model.aim)),
         |(limit, hosts)| cut_off(error, &age(limit), &and(hosts)),
     );
     Finding::new(rule, severity, subject, title)
@@ -353,9 +355,9 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
 fn cut_off(error: &ClientError, limit: &str, hosts: &str) -> (String, Advice) {
     (
         format!(
-            "{} {} being cut off by HAProxy's idle timeout of {limit}",
+            "{} was cut off by HAProxy's idle timeout of {limit}; {}",
             error.who(),
-            error.state.tense("keeps", "kept")
+            count(error.count, "time")
         ),
         advice!(
             "set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in \

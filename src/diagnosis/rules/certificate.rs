@@ -4,6 +4,7 @@
 use super::Rule;
 use super::broker::admission;
 use super::front::canary::{is_spared, ways};
+use crate::causes::fact::Fact;
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::next::on_cluster;
@@ -12,8 +13,7 @@ use rmqtop_model::haproxy::server_mapping::port_of;
 use rmqtop_model::text::format::age;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
-    CanaryPath, Greeting, HostEntry, HostName, Lapse, Model, Moment, NodeName, Program, SourceKind,
-    TlsListener,
+    CanaryPath, Greeting, HostEntry, HostName, Lapse, Model, Moment, NodeName, Program, TlsListener,
 };
 use rmqtop_runbooks::{Runbook, advice};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,18 +80,14 @@ fn renewing(model: &Model, finding: Finding, at: &[OnHost<'_>], now: Moment) -> 
     }
     if files.is_empty() && !at.is_empty() {
         return finding
-            .proved_by(
-                SourceKind::Certificates,
-                ["the file has been renewed, but is not loaded yet"],
-            )
+            .causes([Fact::CertificateNotLoaded])
             .answered_by(Runbook::CertificateReload);
     }
     let files = files
         .iter()
         .map(|(file, on)| format!("{file} on {}", and(on)));
     let renew = if at.is_empty() {
-        "renew it and its chain in the files that `ssl_options`, `management.ssl` or HAProxy's `crt` name"
-            .to_owned()
+        "renew it and its chain in the files that `ssl_options`, `management.ssl` or HAProxy's `crt` name".to_owned()
     } else {
         format!("put a renewed certificate in {}, with its key", and(files))
     };
@@ -140,15 +136,9 @@ pub(super) fn lapsed(model: &Model, now: Moment) -> Option<Finding> {
     };
     // Expired certificates sort first.
     let (first, at) = places.first_key_value()?;
-    let (state, cause) = match first {
-        Lapse::Expired(_) => (
-            "has expired",
-            "it, or one in its chain, was not renewed, or the new one was not loaded",
-        ),
-        Lapse::Early(_) => (
-            "is not valid yet",
-            "it was installed too early, or the clock of its issuer or of this machine is wrong",
-        ),
+    let state = match first {
+        Lapse::Expired(_) => "has expired",
+        Lapse::Early(_) => "is not valid yet",
     };
     // Where a member's clients and its API share a certificate, the title is about the clients.
     let mut named: Vec<&CertificatePlace> = at
@@ -169,9 +159,7 @@ pub(super) fn lapsed(model: &Model, now: Moment) -> Option<Finding> {
         format!("{}: {words}", and(at))
     });
     let finding = Finding::new(Rule::S7, severity, model.subject(), title);
-    let finding = finding
-        .evidence(dates)
-        .proved_by(SourceKind::Certificates, [cause]);
+    let finding = finding.evidence(dates);
     let mut at: Vec<OnHost<'_>> = listeners(model, now).collect();
     at.retain(|(_, it)| lapse_of(it, now).is_some());
     let mut members = model.inventory.nodes().map(|(_, node)| node);

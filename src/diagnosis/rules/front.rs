@@ -3,6 +3,7 @@
 pub(crate) mod balancer;
 pub(crate) mod canary;
 pub(crate) mod clients;
+pub(crate) mod greetings;
 pub(crate) mod missing_server;
 pub(crate) mod outage;
 pub(crate) mod server;

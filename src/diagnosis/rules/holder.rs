@@ -2,6 +2,7 @@
 //! feed a leak. Used by the findings about limits and descriptors.
 
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::next::on_cluster;
@@ -176,13 +177,11 @@ impl Holder<'_> {
         });
         let (elsewhere, foreign): (Vec<_>, Vec<_>) =
             others.partition(|row| model.identity_of(row).application == self.name);
-        let cause = Cause::suspected(
-            format!("most connections of {} are idle", self.name),
-            "it leaks connections",
-            format!("it needs them all; then raise the limit of {limit}"),
-        );
+        let cause = Fact::IdleConnections {
+            application: self.name.clone(),
+        };
         let repair = format!(
-            "restart {}, and make it reuse or close its connections",
+            "restart {}, and make it reuse or close its connections; if it needs them all, raise the limit of {limit}",
             self.name
         );
         if !foreign.is_empty() {
@@ -287,14 +286,10 @@ pub(super) fn of_channels(
     if let Some(row) = fullest {
         let close = on_cluster(model, Runbook::ConnectionClose.command().word(&row.name));
         finding.causes = vec![
-            Cause::suspected(
-                format!(
-                    "one connection has {}",
-                    count(row.channels.unwrap_or(0), "channel")
-                ),
-                format!("{name} leaks channels"),
-                "it uses them all; then raise the limit",
-            )
+            Fact::ManyChannels {
+                application: name.clone(),
+                channels: row.channels.unwrap_or(0),
+            }
             .then(advice!(
                 "restart it, and make it reuse or close its channels; until then, {} frees \
                  them",
@@ -360,11 +355,10 @@ pub(super) fn of_queues(
     if size >= MANY {
         let delete = family::regex(&idle, rows.iter().map(|row| row.name.0.raw()))
             .map(|regex| deletion(model, &family.first.vhost, &regex));
-        let cause = Cause::suspected(
-            format!("{unused} of them have no consumer"),
-            format!("an application leaks queues named {pattern}"),
-            "they are all needed; then raise `max-queues`",
-        );
+        let cause = Fact::UnusedQueues {
+            pattern: pattern.clone(),
+            unused,
+        };
         finding.causes = vec![cause.then(advice!(
             "make their application delete or reuse its queues, or set `expires` in a policy{}",
             delete.unwrap_or_default()

@@ -5,9 +5,13 @@ use super::{Rule, define_check};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use jiff::Timestamp;
+use rmqtop_model::Front;
+use rmqtop_model::HostName;
+use rmqtop_model::NodeName;
 use rmqtop_model::changes::span;
 use rmqtop_model::text::format::age;
-use rmqtop_model::{ChangeKind, Model, Moment, SourceKind, Span, Subject, Switch};
+use rmqtop_model::{ChangeKind, Model, Moment, SourceKind, Span, Subject};
+use std::net::IpAddr;
 use std::time::Duration;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -28,14 +32,37 @@ pub(crate) const OFTEN: usize = 3;
 /// Occurrences that are further apart do not belong together.
 pub(super) const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 
-pub(crate) const fn is_disruptive(kind: &ChangeKind) -> bool {
-    matches!(
-        kind,
-        ChangeKind::VipMoved(..)
-            | ChangeKind::VipDropped(..)
-            | ChangeKind::HaproxyReloaded(_)
-            | ChangeKind::Off(Switch::Member(_) | Switch::Contact(_))
-    )
+/// A change that cuts clients off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Disruption<'a> {
+    VipMoved(IpAddr),
+    VipDropped(IpAddr, &'a HostName),
+    HaproxyReloaded(&'a HostName),
+    MemberLeft(&'a NodeName),
+    ContactLost(&'a NodeName),
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "the others cut nobody off")]
+pub(crate) fn disruption(kind: &ChangeKind) -> Option<Disruption<'_>> {
+    Some(match kind {
+        ChangeKind::VipMoved {
+            address,
+            is_handover: true,
+            ..
+        } => Disruption::VipMoved(*address),
+        ChangeKind::VipRegained { address, host } => Disruption::VipDropped(*address, host),
+        ChangeKind::Reloaded {
+            host,
+            program: Front::Haproxy,
+        } => Disruption::HaproxyReloaded(host),
+        ChangeKind::Node { node, .. } if kind.is_departure() => Disruption::MemberLeft(node),
+        ChangeKind::NodeStarted {
+            node,
+            is_restart: true,
+        } => Disruption::MemberLeft(node),
+        ChangeKind::Contact { node, to: false } => Disruption::ContactLost(node),
+        _ => return None,
+    })
 }
 
 /// The last of these times that are no further apart than `LONGEST_PAUSE`.
@@ -54,66 +81,58 @@ pub(crate) fn how_often(times: usize, span: &Span) -> String {
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
-    let mut series: Vec<(&ChangeKind, Vec<Timestamp>)> = Vec::new();
-    let changes = model.changes.entries();
-    for change in
-        changes.filter(|change| is_disruptive(&change.kind) && !model.is_during_run(change.at))
-    {
-        match series
-            .iter_mut()
-            .find(|(kind, _)| kind.repeats(&change.kind))
-        {
+    let mut series: Vec<(Disruption<'_>, Vec<Timestamp>)> = Vec::new();
+    for change in model.changes.entries() {
+        let Some(kind) = disruption(&change.kind).filter(|_| !model.is_during_run(change.at))
+        else {
+            continue;
+        };
+        match series.iter_mut().find(|(known, _)| *known == kind) {
             Some((_, times)) => times.push(change.at),
-            None => series.push((&change.kind, vec![change.at])),
+            None => series.push((kind, vec![change.at])),
         }
     }
-    let found = series
+    series
         .iter()
-        .filter_map(|(kind, times)| finding(kind, last_run(times), now));
-    found.collect()
+        .filter_map(|(kind, times)| finding(*kind, last_run(times), now))
+        .collect()
 }
 
-fn finding(kind: &ChangeKind, times: &[Timestamp], now: Moment) -> Option<Finding> {
+fn finding(kind: Disruption<'_>, times: &[Timestamp], now: Moment) -> Option<Finding> {
     let span = Span::of_series(times, now.wall).filter(|_| times.len() >= OFTEN)?;
     let often = how_often(times.len(), &span);
     let draft = |severity, subject, title| Finding::new(Rule::F9, severity, subject, title);
     let finding = match kind {
-        ChangeKind::VipMoved(address, _) => {
+        Disruption::VipMoved(address) => {
             let title = format!("the VIP {address} moved {often}");
-            let mut finding = draft(Severity::Warning, Subject::Vip(*address), title);
+            let mut finding = draft(Severity::Warning, Subject::Vip(address), title);
             finding
                 .impact
                 .push("each move breaks the connections through it".to_owned());
             finding
                 .step("read keepalived's log on both hosts, which says why it gave the address up")
         }
-        ChangeKind::VipDropped(address, host) => {
+        Disruption::VipDropped(address, host) => {
             let title = format!("{host} lost the VIP {address} and took it back {often}");
-            draft(Severity::Warning, Subject::Vip(*address), title).step(format!(
+            draft(Severity::Warning, Subject::Vip(address), title).step(format!(
                 "read keepalived's log on {host}, and find what removes the address"
             ))
         }
-        ChangeKind::Off(Switch::Contact(node)) => {
+        Disruption::ContactLost(node) => {
             let title = format!("{node} lost contact with its peers {often}");
-            draft(Severity::Warning, Subject::Node(node.clone()), title)
-                .step("look at its network, and at its load: the brokers' logs say how each connection ended")
+            draft(Severity::Warning, Subject::Node(node.clone()), title).step("look at its network, and at its load: the brokers' logs say how each connection ended")
         }
         // Some sites reload it all day, and their clients stay.
-        ChangeKind::HaproxyReloaded(host) => {
+        Disruption::HaproxyReloaded(host) => {
             let title = format!("HAProxy on {host} was reloaded or restarted {often}");
             draft(Severity::Info, Subject::Balancer(host.clone()), title).step(format!(
                 "find what reloads it: `journalctl -u haproxy` on {host} has each time"
             ))
         }
-        ChangeKind::Off(Switch::Member(node)) => {
+        Disruption::MemberLeft(node) => {
             let title = format!("{node} went away {often}");
             draft(Severity::Warning, Subject::Node(node.clone()), title).follows(Root::member(node))
         }
-        ChangeKind::On(_)
-        | ChangeKind::Off(_)
-        | ChangeKind::KeepalivedReloaded(_)
-        | ChangeKind::Policy(..)
-        | ChangeKind::Topology(..) => return None,
     };
     Some(Finding { span, ..finding })
 }

@@ -3,7 +3,8 @@
 
 use super::queues::replicas;
 use super::{Rule, Trait, define_check};
-use crate::causes::cause::{Cause, Proof, Why};
+use crate::causes::cause::{Cause, Why};
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::on_member;
@@ -118,34 +119,12 @@ fn unfinished(
         None => return None,
     };
     let title = format!("{} by {} {end}, and {state}", run.runbook, run.who);
-    let back = (run.has_way_back && !own.is_empty()).then(|| {
-        format!(
-            ", or {} to restore service first",
-            model.aim.quoted(Rmqtop::Undo(run.id.clone()))
-        )
-    });
-    let step = if model
-        .inventory
-        .hosts
-        .iter()
-        .any(|host| model.takes_commands(host))
-        || run.traces.is_empty()
-    {
-        format!(
-            "{}{}",
-            model.aim.quoted(Rmqtop::resume(&run.id)),
-            back.unwrap_or_default()
-        )
-    } else {
-        format!(
-            "have {} or another operator resume the run {}",
-            run.who, run.id
-        )
-    };
-    let cause = Cause::proved(
-        Proof::Journal,
-        format!("it ended {}: {}", ago(run.last_event, now), run.done),
-    )
+    let step = way_on(model, run, !own.is_empty());
+    let cause = by_run(format!(
+        "it ended {}: {}",
+        ago(run.last_event, now),
+        run.done
+    ))
     .then(step);
     Some(Finding::new(Rule::R1, severity, Subject::Run(run.id.clone()), title).causes([cause]))
 }
@@ -195,7 +174,7 @@ fn explain_beside_traces(model: &Model, finding: &mut Finding, now: Moment) {
             ago(run.last_event, now),
             run.id
         );
-        finding.causes = vec![Cause::proved(Proof::Journal, words)];
+        finding.causes = vec![by_run(words)];
         if lacking_replicas(model, run, now).is_some() {
             finding.part_of = Some(Root::new(Rule::R1, Subject::Run(run.id.clone())));
         }
@@ -242,7 +221,7 @@ fn changed_limit(model: &Model, run: &RunFact, now: Moment) -> Option<Finding> {
             ago(run.last_event, now)
         );
         Finding::new(Rule::R3, Severity::Info, Subject::Node(node.clone()), title)
-            .proved_by(Proof::Journal, [format!("alarm-relief (run {})", run.id)])
+            .causes([by_run(format!("alarm-relief (run {})", run.id))])
             .step(advice!(
                 "`rabbitmqctl -n {node} {command} {usual}` gives it theirs; {} restores its \
                  configured one",
@@ -271,13 +250,10 @@ fn kept_policy(model: &Model, run: &RunFact, now: Moment) -> Option<Finding> {
         .peekable();
     let subject = Subject::queue(vhost, names.peek()?);
     let title = format!("the deleted policy {name} still applies to {}", some(names));
-    let cause = Cause::proved(
-        Proof::Journal,
-        format!(
-            "the broker did not update them when the run {} deleted it",
-            run.id
-        ),
-    );
+    let cause = by_run(format!(
+        "the broker did not update them when the run {} deleted it",
+        run.id
+    ));
     Some(
         Finding::new(Rule::Q21, Severity::Warning, subject, title).causes([cause.then(advice!(
             "change any policy of the vhost {vhost} with {}",
@@ -311,9 +287,7 @@ fn name_cause(finding: &mut Finding, left: &Leftover<'_>, now: Moment) {
         finding
             .causes
             .retain(|cause| cause.step.is_some() && !matches!(cause.why, Some(Why::NotKnown(_))));
-        finding
-            .causes
-            .insert(0, Cause::proved(Proof::Journal, left.words("it", now)));
+        finding.causes.insert(0, by_run(left.words("it", now)));
         finding.is_by_run = true;
         finding.first_seen = Timestamp::from_second(left.trace.sent.as_second()).ok();
     } else {
@@ -381,9 +355,7 @@ pub(crate) fn explain(model: &Model, mut findings: Vec<Finding>, now: Moment) ->
             .next()
             .filter(|_| finding.rule == Rule::N5 && stopped().count() >= away)
         {
-            finding
-                .causes
-                .insert(0, Cause::proved(Proof::Journal, left.words("them", now)));
+            finding.causes.insert(0, by_run(left.words("them", now)));
             finding.part_of = Some(root.clone()).filter(|root| *root != own);
             finding.is_by_run = true;
         }
@@ -438,4 +410,30 @@ impl RunClues {
         };
         (std::mem::replace(self, clues) != *self).then(|| self.hosts.clone())
     }
+}
+
+fn by_run(account: String) -> Cause {
+    Fact::ByRun { account }.into()
+}
+
+/// How to finish an unfinished run, or to undo what it has left behind.
+fn way_on(model: &Model, run: &RunFact, has_leftovers: bool) -> String {
+    let can_resume = run.traces.is_empty()
+        || model
+            .inventory
+            .hosts
+            .iter()
+            .any(|host| model.takes_commands(host));
+    if !can_resume {
+        return format!(
+            "have {} or another operator resume the run {}",
+            run.who, run.id
+        );
+    }
+    let resume = model.aim.quoted(Rmqtop::resume(&run.id));
+    if run.has_way_back && has_leftovers {
+        let undo = model.aim.quoted(Rmqtop::Undo(run.id.clone()));
+        return format!("{resume}, or {undo} to restore service first");
+    }
+    resume
 }

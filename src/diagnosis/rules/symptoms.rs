@@ -7,7 +7,7 @@ pub(crate) mod log_hints;
 pub(crate) mod ports;
 pub(crate) mod reconnects;
 pub(crate) mod repeats;
-mod stop_clues;
+
 pub(crate) mod stopped;
 pub mod vanishing;
 

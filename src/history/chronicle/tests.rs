@@ -366,3 +366,15 @@ fn a_queue_tells_what_its_application_did(
     });
     assert_eq!(outline(&evidence), expected);
 }
+
+#[test]
+fn the_instance_of_another_service_is_not_the_vip() {
+    let night = "9 b Keepalived (VI_1) Entering BACKUP STATE (init)\n12 b Keepalived (WEB) Entering MASTER STATE\n12 a Keepalived (WEB) Entering BACKUP STATE";
+    let told = chronicle(&evidence(night));
+    let titles: Vec<&str> = told
+        .incidents
+        .iter()
+        .map(|incident| incident.title.as_str())
+        .collect();
+    assert_eq!(titles, ["the VIP of WEB moved to b"]);
+}

@@ -4,10 +4,10 @@
 use super::{Episode, IncidentKind};
 use crate::chronicle::{Context, seconds};
 use crate::evidence::record::{Count, Origin, Record};
-use rmqtop_model::logs::known_errors;
 use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::text::words::{and, count};
 use rmqtop_model::{ClientFault, Entry, ErrorReason, IntoTree, Level, Ordered, Shown};
+use rmqtop_model::{LogScope, LogText, crash_reason};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Entries that go on for this many minutes are a habit.
@@ -37,9 +37,7 @@ fn kind_of(fault: &ClientFault) -> Option<IncidentKind> {
         ErrorReason::Dropped if fault.client.user.is_none() => return None,
         ErrorReason::Closed => IncidentKind::ConnectionsClosed,
         ErrorReason::Remark if fault.lacks_descriptors() => IncidentKind::DescriptorAlarm,
-        ErrorReason::Remark if fault.mentions(&["enospc", "o space left"]) => {
-            IncidentKind::HostTrouble
-        }
+        ErrorReason::Remark if fault.says(LogText::DiskFull) => IncidentKind::HostTrouble,
         ErrorReason::Dropped
         | ErrorReason::QueueDown
         | ErrorReason::QueueHung
@@ -269,15 +267,13 @@ fn episode(kind: IncidentKind, burst: &[Sighting<'_>]) -> Option<Episode> {
 /// The broker's words with their meaning, and the remedy.
 fn explain(Sighting { entry, fault, .. }: &Sighting<'_>) -> (String, Option<String>) {
     let mut words = cut(fault.words.as_str(), 180);
-    if let Some(reason) =
-        known_errors::crash_reason(&entry.lines).filter(|reason| !words.contains(reason))
-    {
+    if let Some(reason) = crash_reason(&entry.lines).filter(|reason| !words.contains(reason)) {
         words = format!("{words}; reason: {reason}");
     }
-    match known_errors::recognise(&entry.lines.join(" ")) {
+    match LogText::of_entry(&entry.lines.join(" "), LogScope::Entry) {
         Some(known) => (
-            format!("{}; logged as: {words}", known.meaning),
-            Some(known.remedy.to_owned()),
+            format!("{}; logged as: {words}", known.meaning()),
+            Some(known.remedy().to_owned()),
         ),
         None => (words, fault.remedy()),
     }

@@ -5,6 +5,9 @@ use crate::chronicle::{Context, seconds};
 use crate::evidence::coverage::LogSource;
 use crate::evidence::event::Event;
 use crate::evidence::record::Record;
+use crate::evidence::record::{HostLogs, Origin};
+use rmqtop_model::IntoTree;
+use rmqtop_model::logs::client_errors::between;
 use rmqtop_model::{Program, Shown};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -159,6 +162,7 @@ pub(crate) fn follow(
 #[derive(Debug, Default)]
 pub(crate) struct VipTracker {
     instances: BTreeMap<String, Instance>,
+    has_several: Option<bool>,
 }
 
 #[derive(Debug, Default)]
@@ -188,16 +192,16 @@ impl VipTracker {
         record: &Record,
         event: Event<'_>,
     ) {
-        // The hosts may have different names for the instance of a single VIP.
-        let key = |name: &str| {
-            if context.inventory.vips.len() > 1 {
+        if let Event::Master(name) = event {
+            // The hosts may have different names for their only instance.
+            let has_several = *self
+                .has_several
+                .get_or_insert_with(|| has_several_instances(context));
+            let name = if has_several {
                 name.to_owned()
             } else {
                 String::new()
-            }
-        };
-        if let Event::Master(name) = event {
-            let name = key(name);
+            };
             self.instances
                 .entry(name.clone())
                 .or_insert_with(|| Instance::before(context, record, &name))
@@ -223,6 +227,21 @@ impl VipTracker {
             }
         }
     }
+}
+
+/// keepalived also logs the instances of other services.
+fn has_several_instances(context: &Context<'_>) -> bool {
+    let names_several = |logs: &HostLogs| {
+        let states = logs.records.iter().filter(|record| {
+            record.origin == Origin::Keepalived && record.text.raw().contains("Entering ")
+        });
+        states
+            .filter_map(|record| between(record.text.raw(), "(", ")"))
+            .into_set()
+            .len()
+            > 1
+    };
+    context.inventory.vips.len() > 1 || context.evidence.hosts.iter().any(names_several)
 }
 
 fn vip(instance: &str) -> String {

@@ -5,10 +5,10 @@ use crate::chronicle::{self, Context};
 use crate::evidence::coverage::LogSource;
 use crate::evidence::event::{Event, Intent};
 use crate::evidence::record::Record;
-use rmqtop_model::logs::known_errors;
 use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::text::format::bytes;
 use rmqtop_model::text::words::count;
+use rmqtop_model::{LogScope, LogText};
 use rmqtop_model::{Program, Shown};
 
 #[expect(
@@ -235,7 +235,7 @@ fn lose_vhost(context: &Context<'_>, ledger: &mut Ledger, record: &Record, name:
         )
         .named(name);
         let failure = failure.map(|(entry, _)| entry.text.as_str());
-        let known = failure.and_then(known_errors::recognise);
+        let known = failure.and_then(|entry| LogText::of_entry(entry, LogScope::Entry));
         let words = failure
             .and_then(|text| text.split(" Stacktrace").next())
             .map(|text| cut(text, 240));
@@ -243,10 +243,10 @@ fn lose_vhost(context: &Context<'_>, ledger: &mut Ledger, record: &Record, name:
             cause: words.map(|words| {
                 known.map_or_else(
                     || words.clone(),
-                    |known| format!("{}; logged as: {words}", known.meaning),
+                    |known| format!("{}; logged as: {words}", known.meaning()),
                 )
             }),
-            remedy: known.map(|known| known.remedy.to_owned()),
+            remedy: known.map(|known| known.remedy().to_owned()),
             ..episode.with_effect("those of this vhost were disconnected and refused there")
         });
     }

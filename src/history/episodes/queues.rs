@@ -74,9 +74,17 @@ fn episode(queue: &QueueFlow, spell: &Spell) -> Option<Episode> {
         format!("{} (vhost {})", queue.name, queue.vhost)
     };
     let peak = count(spell.peak, "message");
+    let may_pass_on = spell
+        .lost
+        .is_some_and(|(_, exit)| exit != MessageExit::Refused);
+    let is_dead_lettered = may_pass_on && queue.settings().dead_letter.is_some();
     let (kind, title) = match (spell.lost, spell.trouble) {
         (Some((lost, exit)), _) => (
-            IncidentKind::MessagesLost,
+            if is_dead_lettered {
+                IncidentKind::DeadLettered
+            } else {
+                IncidentKind::MessagesLost
+            },
             format!("about {} of {name} {}", count(lost, "message"), fate(exit)),
         ),
         (None, PastTrouble::Backlog(..)) => (
@@ -92,10 +100,7 @@ fn episode(queue: &QueueFlow, spell: &Spell) -> Option<Episode> {
             format!("{name} stood still, and at least {peak} waited"),
         ),
     };
-    let effect = spell
-        .lost
-        .filter(|(_, exit)| *exit != MessageExit::Refused)
-        .and_then(|_| whereabouts(queue));
+    let effect = may_pass_on.then(|| whereabouts(queue));
     Some(Episode {
         end: spell.end.and_then(|end| Timestamp::from_second(end).ok()),
         names: vec![queue.vhost.0.clone(), queue.name.0.clone()],
@@ -108,12 +113,12 @@ fn episode(queue: &QueueFlow, spell: &Spell) -> Option<Episode> {
 }
 
 /// Where its dead letters went. A policy may have been different at that time.
-fn whereabouts(queue: &QueueFlow) -> Option<&'static str> {
+fn whereabouts(queue: &QueueFlow) -> &'static str {
     if queue.arguments.contains_key("x-dead-letter-exchange") {
-        Some("the queue has a dead-letter exchange; look for them there")
-    } else if queue.settings().dead_letter.is_none() {
-        Some("the queue has no dead-letter exchange")
+        "the queue has a dead-letter exchange; look for them there"
+    } else if queue.settings().dead_letter.is_some() {
+        "its policy now has a dead-letter exchange; look for them there"
     } else {
-        None
+        "the queue has no dead-letter exchange"
     }
 }

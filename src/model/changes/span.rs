@@ -49,14 +49,6 @@ impl SpanState {
             Self::Ended
         }
     }
-
-    /// The wording that fits.
-    pub const fn tense<'a>(self, present: &'a str, past: &'a str) -> &'a str {
-        match self {
-            Self::Ongoing => present,
-            Self::Quiet | Self::Ended => past,
-        }
-    }
 }
 
 impl Span {

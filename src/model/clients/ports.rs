@@ -133,7 +133,8 @@ pub enum Offer {
 }
 
 /// Why a greeting or its login has failed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum GreetingFault {
     /// The other side refused the connection, closed it, or replied with something else.
     Refused(Shown),

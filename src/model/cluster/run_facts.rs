@@ -3,7 +3,7 @@
 
 use super::alarm::AlarmLimit;
 use super::node::{NodeState, NodeView};
-use crate::changes::change_log::ChangeKind;
+
 use crate::definitions::policy::PolicyName;
 use crate::haproxy::state::Front;
 use crate::haproxy::stats::ServerRow;
@@ -255,7 +255,7 @@ impl Model {
     /// Whether a VIP was seen to move shortly before this time, whoever moved it.
     pub(crate) fn has_seen_vip_move_before(&self, at: Timestamp) -> bool {
         self.changes.entries().any(|change| {
-            matches!(change.kind, ChangeKind::VipMoved(..))
+            change.kind.is_vip_handover()
                 && change.earliest().duration_since(at) <= SLACK
                 && at.duration_since(change.at) <= ORPHANS
         })

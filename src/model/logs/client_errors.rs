@@ -17,6 +17,7 @@ use crate::changes::span::{Span, SpanState};
 use crate::cluster::alarm::AlarmResource;
 use crate::collections::{IntoTree, Ordered};
 use crate::hosts::admission::denial::Denial;
+use crate::logs::catalogue::LogText;
 use crate::moment::Moment;
 use crate::name::{HostName, QueueName, VhostName};
 use crate::text::Shown;
@@ -122,8 +123,7 @@ impl ClientFault {
 
     /// Whether a connection that its client has left behind ends like this.
     fn may_end_orphan(&self) -> bool {
-        self.reason == ErrorReason::MissedHeartbeats
-            || self.mentions(&["duplicate id", "duplicate client id"])
+        self.reason == ErrorReason::MissedHeartbeats || self.says(LogText::DuplicateClientId)
     }
 
     /// Whether it closes the channel of a consumer at work, which few clients open again.
@@ -202,6 +202,7 @@ impl ErrorGroup {
         match self.latest.reason {
             ErrorReason::TlsOnPlainPort | ErrorReason::TlsAlert => self.pause() <= EAGER,
             ErrorReason::NotAmqp => self.latest.has_proxy_header(),
+            ErrorReason::MissedHeartbeats => !self.ends_old_connections(),
             reason => !matches!(
                 reason,
                 ErrorReason::Probe
@@ -212,6 +213,16 @@ impl ErrorGroup {
                     | ErrorReason::Remark
             ),
         }
+    }
+
+    /// Whether the last connection was opened before the first error. The broker notices a dead connection only two timeouts
+    /// later, so one past fault ends many, one after the other. Only a new connection shows that a fault goes on.
+    fn ends_old_connections(&self) -> bool {
+        let first = self.counts.keys().next_back();
+        self.lifetimes
+            .last()
+            .zip(first)
+            .is_some_and(|(lifetime, first)| self.last() + lifetime > first + BURST)
     }
 
     fn interval(&self) -> Duration {

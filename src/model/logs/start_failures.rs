@@ -63,7 +63,7 @@ impl Diagnosis {
         }
     }
 
-    fn suspected(self) -> Self {
+    fn uncertain(self) -> Self {
         Self {
             is_certain: false,
             ..self

@@ -208,6 +208,12 @@ pub struct ConsumingClient {
     /// Whether an alarm keeps the broker from reading it.
     pub is_blocked: bool,
     pub is_mqtt: bool,
+    /// Its heartbeat timeout in seconds; zero if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub heartbeat: Option<u64>,
+    /// For how many seconds the broker has received nothing from it, at least.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub silent_for: Option<u64>,
 }
 
 impl ConsumingClient {
@@ -340,7 +346,7 @@ impl Totals {
         let is_lossy = |step: &usize| losses.get(*step) > Some(&0);
         let quiet = (0..losses.len()).find(is_lossy)?;
         let was_steady = (quiet..quiet + 3).all(|step| is_lossy(&step));
-        (was_steady && quiet >= 3 && self.published.increase(quiet - 1) > 0)
+        (was_steady && quiet >= 2 && self.published.increase(quiet - 1) > 0)
             .then(|| STEP * u32::try_from(quiet).unwrap_or(0))
     }
 
@@ -391,7 +397,7 @@ impl QueueFlow {
 
 impl Model {
     pub fn current_flow(&self, now: Moment) -> Option<&FlowReport> {
-        if self.changes.was_split_at(self.flow.seen_at()?.wall) {
+        if self.changes.splits.includes(self.flow.seen_at()?.wall) {
             return None;
         }
         self.flow

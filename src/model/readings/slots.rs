@@ -189,6 +189,8 @@ pub struct Readings {
     pub definitions: Reading<Definitions>,
     /// HAProxy's counts of errors and failed checks.
     pub counters: ByHost<Counters>,
+    /// What the servers of each load balancer answered to a greeting.
+    pub server_greetings: ByHost<Vec<crate::ServerGreeting>>,
     /// The names of the nodes that really run on a host, over SSH.
     pub running_nodes: ByHost<Vec<NodeName>>,
     /// What a node says about its release.

@@ -215,4 +215,6 @@ pub enum Payload {
     Listeners(ListenerReport),
     /// The work and the memory of clients and queues; with SSH, of all Erlang processes.
     Usage(Box<UsageReport>),
+    /// An AMQP greeting of each server of a load balancer, from its host.
+    ServerGreetings(Vec<crate::ServerGreeting>),
 }

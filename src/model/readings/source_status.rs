@@ -35,7 +35,7 @@ pub struct SourceStatus {
 
 impl Model {
     /// How long a slow answer counts. An overloaded broker gives some quick ones in between.
-    pub const DELAY_MEMORY: Duration = Duration::from_secs(90);
+    pub const DELAY_MEMORY: Duration = Duration::from_secs(10);
 
     pub(crate) fn note_delay(&mut self, seen: &Observation) {
         let kind = seen.source.kind;

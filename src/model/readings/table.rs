@@ -6,6 +6,7 @@ use super::spec::{Cost, Demand, Scope, Script, SourceSpec, System};
 use super::usual::{CANARY, CLIENTS, CLUSTER, DAEMONS, FILES, NODE, SSH, THING, secs};
 use crate::clients::activity::ClientActivity;
 use crate::cluster::node_release::DataSpace;
+use crate::haproxy::greetings;
 use crate::haproxy::sessions;
 use crate::hosts::{
     admission, boot, config_check, config_files, cookie, firewall_rules, listeners, load, machine,
@@ -25,6 +26,7 @@ pub(super) static SOURCES: [SourceSpec; SourceKind::COUNT] = [
     boot::ROW,
     load::ROW,
     sessions::ROW,
+    greetings::ROW,
     SourceSpec {
         kind: SourceKind::Usage, interval: secs(15), resting: Some(secs(30)), fresh: secs(120),
         keep: |known, seen| seen.keep(&mut known.usage, Payload::try_as_usage),
@@ -287,7 +289,7 @@ pub(super) static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::Limits, demand: Demand::Runbooks, silence: None,
+        kind: SourceKind::Limits, demand: Demand::Looking, silence: None,
         keep: |known, seen| seen.keep(&mut known.limits, Payload::try_as_limits),
         ..CLUSTER
     },

@@ -23,6 +23,9 @@ pub struct VrrpReport {
     pub config: Result<VrrpConfig, SourceFailure>,
     /// What it last logged about its instances and checks, oldest first.
     pub log: Vec<Shown>,
+    /// The time of its last reload, as its host's journal gives it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reloaded: Option<Shown>,
 }
 
 /// Whether keepalived runs, according to its service and its processes.

@@ -2,8 +2,8 @@
 # checks.
 #
 # Arguments:  UNIT
-# Output:     systemd's `KEY=VALUE` lines; `frozen`; `processes=N`; `link=NAME STATE`; `log=LINE`; `end`
-#             proves that it is complete
+# Output:     systemd's `KEY=VALUE` lines; `frozen`; `processes=N`; `link=NAME STATE`; `reloaded=TIME`;
+#             `log=LINE`; `end` proves that it is complete
 # Exit codes: 0, or that of systemctl
 
 . lib/base.sh
@@ -24,7 +24,9 @@ for link in /sys/class/net/*; do
     [ $((flags & 1)) = 1 ] || state=down
     echo "link=${link##*/} $state"
 done
-journalctl -q -t Keepalived_vrrp -n 100 -o cat _UID=0 ${own:+"_UID=$own"} 2> /dev/null |
+entries=$(journalctl -q -t Keepalived_vrrp -n 100 -o short-unix _UID=0 ${own:+"_UID=$own"} 2> /dev/null)
+printf '%s\n' "$entries" | sed -n 's/^\([0-9.]*\) [^ ]* [^ ]* Reloading$/reloaded=\1/p' | tail -n 1
+printf '%s\n' "$entries" | cut -d ' ' -f 4- |
     grep -E 'Entering .* STATE|VRRP_Script\(|effective priority|now returning|is down|Netlink reports|permanent error|FAULT|invalid passwd|mismatch' |
     uniq | tail -n 18 | sed 's/^/log=/'
 echo end

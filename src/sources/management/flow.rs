@@ -170,6 +170,8 @@ fn client(row: &Value) -> Option<ConsumingClient> {
             .and_then(|millis| i64::try_from(millis / 1000).ok()),
         is_blocked: row.get("state").is_some_and(|state| state == "blocked"),
         is_mqtt: text_at(row, "/protocol").is_some_and(|name| name.raw().contains("MQTT")),
+        heartbeat: count_at(row, "/timeout"),
+        silent_for: silent_for(&series(row, "/recv_oct")),
     })
 }
 
@@ -472,4 +474,11 @@ impl Source for Flow {
         }
         .boxed()
     }
+}
+
+/// For how many seconds a counter with samples `STEP` apart has stood still; `None` without samples.
+fn silent_for(received: &SampleSeries) -> Option<u64> {
+    let rises = received.rises();
+    let steps = rises.iter().take_while(|rise| **rise == 0).count();
+    (!rises.is_empty()).then(|| steps as u64 * rmqtop_model::metrics::flow::STEP.as_secs())
 }

@@ -15,7 +15,7 @@ pub use watch::Watch;
 
 use crate::canary::Handshake;
 use crate::client_ports::{self, Listeners};
-use crate::haproxy::{ClientAddress, Haproxy, HaproxyCounters, StatsAdmin};
+use crate::haproxy::{ClientAddress, Haproxy, HaproxyCounters, ServerGreetings, StatsAdmin};
 use crate::hosts::clients::{PublishersOfNode, SessionsOfBalancer};
 use crate::hosts::cluster_status::{
     ContentsOfNode, ReleaseOfNode, ReplicasOfNode, StatusOfNode, StreamsOfNode,
@@ -39,7 +39,9 @@ use futures_util::future::join_all;
 use login::WithLogin;
 use pending::Pending;
 use rmqtop_commands::{Peer, Salt};
+use rmqtop_connections::OverNetwork;
 use rmqtop_connections::{Cluster, Observe, Way};
+use rmqtop_model::IntoTree;
 use rmqtop_model::{
     Access, Aim, FailureKind, HostEntry, HostName, Inventory, NodeName, Observation, QueuePage,
     Script, SourceFailure, SourceId, SourceKind, Subject,
@@ -98,6 +100,19 @@ impl Site<'_> {
             _ if !is_asked => return None,
             SourceKind::Haproxy => Arc::new(self.haproxy()?),
             SourceKind::HaproxyCounters => Arc::new(HaproxyCounters(self.haproxy()?)),
+            SourceKind::ServerGreetings => Arc::new(ServerGreetings {
+                haproxy: self.haproxy()?,
+                network: OverNetwork::new(
+                    self.cluster,
+                    reach
+                        .link
+                        .map(|link| (host.name.clone(), link))
+                        .into_iter()
+                        .into_map(),
+                ),
+                host: host.clone(),
+                inventory: self.cluster.inventory.clone(),
+            }),
             SourceKind::StatsAdmin => Arc::new(StatsAdmin::of(self.haproxy()?)?),
             SourceKind::Sessions => Arc::new(SessionsOfBalancer {
                 reach,

@@ -16,8 +16,8 @@ case_a_check_script_that_stops_keepalived_is_named() {
         > "$(host_root rabbit-node2)$script"
     inside rabbit-node2 systemctl stop haproxy
     eventually 30 "the script has stopped keepalived" keepalived_is_stopped rabbit-node2
-    eventually 15 "the script is suspected" status_shows \
-        'any(.findings[]; IN(.id; "H1", "V1") and any(.causes[]; contains("its check script stopped it")))'
+    eventually 15 "the script is named" status_shows \
+        'any(.findings[]; IN(.id; "H1", "V1") and any(.causes[]; test("HAProxy exited .* and keepalived stopped")))'
     put_back rabbit-node2 "$script"
     inside rabbit-node2 systemctl start haproxy keepalived
     eventually 30 "check ends with 0" check_ends_with 0

@@ -92,7 +92,7 @@ while not channel.basic_publish("", "invoices", b""):
     sleep 45
     inside rabbit-node3 systemctl restart rabbitmq-server
     eventually 200 "the worker is missed" url_check_has '.id == "F5" and .subject == "invoices"
-        and any(.evidence[]; test("^just before: .*node3"))'
+        and any(.evidence[]; test("^changed .*node3"))'
     "$LAB" cut rabbit-node3 --peers
     eventually 60 "the stall is told" check_has '(.impact[0] // "" | test("may be stalled")) and (.title | test("node3"))'
     eventually 120 "the others give up" url_check_has '.id == "D16"'

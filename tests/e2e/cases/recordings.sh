@@ -269,6 +269,72 @@ case_record_changes_of_routes_and_policies() {
     end_recording route_changes 80
 }
 
+dead_letter() { # queue target [more keys]
+    put "policies/shop/$1-dlx" "{\"pattern\":\"^$1\$\",\"definition\":{\"dead-letter-exchange\":\"\",\"dead-letter-routing-key\":\"$2\"${3:-}}}"
+}
+
+worker_is_back() { api rabbit-node1 "queues/shop/$1" | jq -e '.consumers > 0 and .messages < 100' > /dev/null; } # queue
+
+# None of these makes a broker log anything.
+case_record_mistakes_that_raise_no_error() {
+    local queue
+    use_up_lab
+    add_own_vhost shop
+    put users/staging '{"password":"word","tags":""}'
+    put permissions/shop/staging '{"configure":".*","write":".*","read":".*"}'
+    for queue in mail-dead orders-retry; do put "queues/shop/$queue" '{"durable":true}'; done
+    dead_letter mail mail-dead
+    dead_letter orders orders-retry
+    dead_letter orders-retry orders ',"message-ttl":500'
+    put policies/shop/unrelated '{"pattern":"^nothing$","definition":{"max-length":5}}'
+    set_bug mail picky
+    set_bug search mute
+    begin_recording orders invoices mail audit search
+    truth broke dead_letters_collect mail-dead
+    api rabbit-node1 policies/shop/unrelated -X DELETE
+    damage connection_forgotten search drop_packets rabbit-node1 "tcp sport $(tail -n 1 "$CASE_DIR/search.port")"
+    damage stray_consumer invoices touch "$CASE_DIR/invoices.intruder"
+    set_bug audit burst
+    sleep 20
+    damage policy_displaced mail put policies/shop/limits '{"pattern":"^mail$","priority":5,"definition":{"max-length":100000}}'
+    bug orders retry retry_loop
+    sleep 100
+    debug orders retry_loop
+    repair stray_consumer invoices rm "$CASE_DIR/invoices.intruder"
+    sleep 60
+    repair policy_displaced mail api rabbit-node1 policies/shop/limits -X DELETE
+    allow_all rabbit-node1
+    set_bug search
+    repair connection_forgotten search eventually 120 "the worker is back" worker_is_back search
+    end_recording quiet_mistakes 80
+}
+
+case_record_a_wrong_port_and_missed_heartbeats() {
+    begin_recording
+    damage wrong_server_port mq-node2 edit_and_reload rabbit-node1 haproxy '/server mq-node2/s/:5672/:15672/'
+    sleep 45
+    repair wrong_server_port mq-node2 edit_and_reload rabbit-node1 haproxy '/server mq-node2/s/:15672/:5672/'
+    sleep 35
+    damage port_filtered rabbit-node1 close_port rabbit-node1 5671
+    sleep 25
+    repair port_filtered rabbit-node1 allow_all rabbit-node1
+    end_recording wrong_port 110
+}
+
+case_record_packet_loss_and_a_hoarder() {
+    begin_recording
+    damage packet_loss rabbit-node3 drop_packets rabbit-node3 'iifname eth0 numgen random mod 10 lt 3'
+    sleep 60
+    repair packet_loss rabbit-node3 allow_all rabbit-node3
+    sleep 50
+    for node in node{1,2,3}; do ctl "$node" set_vm_memory_high_watermark absolute 330MB; done
+    bug audit hoard worker_hoards
+    sleep 90
+    debug audit worker_hoards
+    for node in node{1,2,3}; do ctl "$node" set_vm_memory_high_watermark 0.6; done
+    end_recording lossy_member 60
+}
+
 record_healthy_site() { # name
     "$LAB" populate --small
     sleep 60

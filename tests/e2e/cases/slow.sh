@@ -8,7 +8,7 @@ mute_api() { # node suspend|resume
 }
 
 is_slow_and_not_killed() { # members
-    status_shows "any(.findings[]; .id == \"N14\" and .severity == \"warning\" and (.evidence | map(select(startswith(\"just before\") | not)) | length) == $1)
+    status_shows "any(.findings[]; .id == \"N14\" and .severity == \"warning\" and (.evidence | map(select(startswith(\"changed \") | not)) | length) == $1)
         and all(.findings[].evidence[]; contains(\"went away\") | not)
         and all(.nodes[]; .state == \"running\") and all(.findings[]; .severity != \"critical\" and .runbook == null)"
 }

@@ -466,6 +466,7 @@ impl Cluster {
                 gaps: Vec::new(),
             }),
             log: Vec::new(),
+            reloaded: None,
         }
     }
 }

@@ -110,11 +110,12 @@ fn explanation(finding: &Finding, out: &Out) -> Vec<(&'static str, String)> {
         .map(|line| ("seen", line.to_string()));
     let cause = finding
         .explanation()
+        .map(|cause| ("cause", cause))
         .or(seen.filter(|(_, line)| !finding.title.ends_with(line)));
     let changes = finding
-        .just_before
+        .changed
         .iter()
-        .map(|change| ("before", change.to_string()));
+        .map(|change| ("changed", change.to_string()));
     let remedy = finding
         .command()
         .map(|command| out.aim().bare(Rmqtop::plan(command)))

@@ -31,6 +31,7 @@ pub(super) async fn read(engine: &Engine, model: &mut Model, admission_reports: 
                 | SourceKind::Sessions
                 | SourceKind::ConfigFiles
                 | SourceKind::Usage
+                | SourceKind::ServerGreetings
         )
     });
     due.extend(unroutable::needs_publishers(model, now).then_some(SourceKind::Publishers));
@@ -48,6 +49,8 @@ pub(super) async fn read(engine: &Engine, model: &mut Model, admission_reports: 
     for observation in more.into_iter().chain(logins) {
         model.apply(observation);
     }
+    // The uptimes show which members have just started.
+    model.follow_changes(clock::now());
 }
 
 /// Lists the connections if a given log leaves an application unnamed.

@@ -13,7 +13,11 @@ use ratatui::text::Span;
 use rmqtop_diagnosis::Finding;
 use rmqtop_diagnosis::rules::flow::coverage;
 use rmqtop_forecast::outage::redundancy;
+use rmqtop_model::ChangeKind;
+use rmqtop_model::ObjectKind;
+use rmqtop_model::changes::span;
 use rmqtop_model::{Demand, FailureKind, NodeState, SourceKind, SourceStatus, VipVerdict};
+use std::time::Duration;
 
 /// Whether the current state of the queues or of any declared thing is unknown. The broker takes seconds
 /// to list very many queues.
@@ -90,11 +94,61 @@ pub(super) fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
         let line = paint::line(body, 0);
         paint::left(buf, Rect { x: end, ..line }, spans);
     }
-    for (line, at) in stuck_vip(scene, body.width)
+    let stuck = stuck_vip(scene, body.width)
         .into_iter()
+        .map(|line| vec![scene.span(Role::Warn, format!("    {line}"))]);
+    for (line, at) in stuck
+        .chain(recent_changes(scene))
         .zip(paint::lines(body).skip(1))
     {
-        paint::left(buf, at, vec![scene.span(Role::Warn, format!("    {line}"))]);
+        paint::fitted(buf, at, scene, line);
+    }
+}
+
+/// The latest changes that can break something without raising a finding.
+pub(super) fn recent_changes(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
+    const LISTED: usize = 2;
+    const RECENT: Duration = Duration::from_mins(10);
+    let mut lines = Vec::new();
+    for change in scene.app.model.changes.entries().rev() {
+        if span::between(change.at, scene.at.wall) <= RECENT
+            && is_remarkable(&change.kind)
+            && lines.len() < LISTED
+        {
+            let time = scene
+                .app
+                .setup
+                .zone
+                .to_datetime(change.at)
+                .strftime("%T")
+                .to_string();
+            lines.push(vec![
+                scene.span(Role::Dim, format!("    changed {time} ")),
+                scene.span_raw(Role::Text, change.kind.to_string()),
+            ]);
+        }
+    }
+    lines
+}
+
+/// Applications declare things and reconnect all day. They seldom remove a route, or share a queue with another user.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others are states, which findings report"
+)]
+fn is_remarkable(change: &ChangeKind) -> bool {
+    match change {
+        ChangeKind::File { .. } | ChangeKind::QueuePolicy { .. } | ChangeKind::Limit { .. } => true,
+        ChangeKind::Object { kind, from, .. } => from.is_some() && *kind != ObjectKind::Queue,
+        ChangeKind::Consumers { from, to, .. } => {
+            !from.clients.is_empty()
+                && to.clients.iter().any(|new| {
+                    from.clients
+                        .iter()
+                        .all(|old| old.user != new.user || old.application != new.application)
+                })
+        }
+        _ => false,
     }
 }
 

@@ -37,7 +37,7 @@ pub(super) fn write(page: &mut Page<'_>, thing: &Subject) {
     proxies(page);
     page.spread();
     page.findings_about(|finding| finding.subject.is_about(thing));
-    page.recent_changes(|about| about.is_about(thing));
+    page.changes(thing);
 }
 
 fn sessions(scene: &Scene<'_>, known: &KnownServer<'_>) -> Level {

@@ -44,7 +44,7 @@ pub(super) fn write(page: &mut Page<'_>, thing: &Subject) {
         memory_bars(page, thing);
         page.without(thing);
     }
-    page.recent_changes(|about| about == thing);
+    page.changes(thing);
     if is_roomy {
         if app.model.inventory.balancers().next().is_some() {
             page.servers_before(name);

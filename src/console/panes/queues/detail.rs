@@ -30,7 +30,10 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
         return match Queues::loaded(app) {
             Loaded::NotYet => page.say(Role::Dim, &unasked(&page.scene)),
             Loaded::Failed(why) => page.say(Role::Warn, &format!("not known: {why}")),
-            Loaded::Rows => page.say(Role::Text, "this queue is gone"),
+            Loaded::Rows => {
+                page.say(Role::Text, "this queue is gone");
+                page.changes(thing);
+            }
         };
     };
     let reading = app.model.queue.of(thing).filter(|_| !is_stopped(listed));
@@ -48,6 +51,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
         say_outdated(page, node);
     }
     trouble_first(page, thing, row);
+    page.changes(thing);
     waiting(
         page,
         app.model
@@ -166,8 +170,7 @@ fn trouble_first(page: &mut Page<'_>, thing: &Subject, row: &QueueRow) {
     page.heading("Not draining");
     for why in answer.causes.iter().filter_map(|it| it.why.as_ref()) {
         let label = match why {
-            Why::Proved(..) => "",
-            Why::Suspected { .. } => "likely: ",
+            Why::Fact(_) => "",
             Why::NotKnown(_) => "cause ",
         };
         page.say(Role::Warn, &format!("{label}{why}"));

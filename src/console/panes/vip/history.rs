@@ -8,8 +8,8 @@ use crate::widgets::glyphs::Glyph;
 use crate::widgets::text;
 use jiff::{SignedDuration, Timestamp};
 use ratatui::text::Span;
-use rmqtop_diagnosis::timeline::names;
 use rmqtop_history::{IncidentKind, PathEvent};
+use rmqtop_model::changes::change::holder_names as names;
 use rmqtop_model::text::format;
 use rmqtop_model::{Failing, HostName, Ordered, Shown, Subject, Takeover, VipView};
 

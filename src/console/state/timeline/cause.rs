@@ -2,11 +2,11 @@
 //! one as the other sources answer.
 
 use super::{Changes, Event, RunNote, TimelineEntry, VipMove};
-use rmqtop_diagnosis::{Change, Finding, Rule, Trait};
-use rmqtop_model::{
-    Daemon, Footprint, HostName, Model, Moment, NodeName, NodeState, ServerStatus, Subject, Thing,
-    UnitState,
-};
+use rmqtop_diagnosis::FindingChange;
+use rmqtop_diagnosis::{Finding, Rule, Trait};
+use rmqtop_model::Change;
+use rmqtop_model::ChangeKind;
+use rmqtop_model::{Daemon, HostName, Model, Moment, NodeState, ServerStatus, Subject, UnitState};
 use rmqtop_runbooks::RunOutcome;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,9 +17,6 @@ const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 /// A change wakes the other sources of its host, and they answer within this time. What differs later is
 /// news, and no better cause.
 const CORRECTED_WITHIN: Duration = Duration::from_secs(3);
-
-/// The brokers drop the connections of the old holder after two heartbeats of 60 s.
-const DROPPED_WITHIN: Duration = Duration::from_secs(130);
 
 impl VipMove<'_> {
     /// The host that gave the address up.
@@ -78,34 +75,31 @@ impl VipMove<'_> {
 }
 
 impl Changes {
-    /// D21: many clients left at once right after a VIP moved, which breaks all connections through it.
-    pub(super) fn dropped_by_move(&self, change: &Change, now: Moment) -> Option<String> {
-        let has_dropped = matches!(change, Change::Connections { from, to } if to < from);
-        let last = self.moves().next().filter(|_| has_dropped)?;
-        let moved = Footprint::around(last.at.wall, 0, DROPPED_WITHIN.as_secs());
-        let dropped = Footprint::around(now.wall, 0, 0).touching([Thing::Path]);
-        let link = moved.touching([Thing::AllClients]).link_to(&dropped);
-        link.map(|_| last.words())
-    }
-
     /// Names the run beside a change that raises no finding. Lists are read after the fact, so the run
     /// may have ended since the last one.
     pub(super) fn beside_run(
         &self,
         change: &Change,
         run: Option<&RunNote>,
-        unseen_for: Option<Duration>,
         now: Moment,
     ) -> Option<String> {
+        let since = change.unseen_for.max(EXPLAINED_WITHIN);
+        let change = &change.kind;
         if !matches!(
             change,
-            Change::Leaders { .. } | Change::Policy { .. } | Change::Connections { .. }
+            ChangeKind::Leaders { .. }
+                | ChangeKind::Policy { .. }
+                | ChangeKind::QueuePolicy { .. }
+                | ChangeKind::Connections { .. }
+                | ChangeKind::File { .. }
+                | ChangeKind::Reloaded { .. }
+                | ChangeKind::Limit { .. }
         ) {
             return None;
         }
         let mut recent = self
             .entries()
-            .take_while(|entry| now.since(entry.at) < unseen_for.unwrap_or(EXPLAINED_WITHIN));
+            .take_while(|entry| now.since(entry.at) < since);
         let ended = recent.find_map(|entry| {
             let run = entry.run.as_ref().filter(|run| run.may_cause(change))?;
             let is_done = matches!(
@@ -144,31 +138,41 @@ impl Changes {
         }
     }
 
-    /// Replaces the first guess at the cause of a recent fault: an API refuses connections a moment
+    /// Replaces the first cause of a recent fault: an API refuses connections a moment
     /// before its host shows whether the app has stopped or the process was killed.
     pub(super) fn explain_faults(&mut self, findings: &[Finding], now: Moment) {
         let is_recent = |entry: &&mut Box<TimelineEntry>| now.since(entry.at) < EXPLAINED_WITHIN;
         let mut has_state = BTreeSet::new();
         for entry in self.entries.iter_mut().rev().take_while(is_recent) {
-            let (Event::Cluster(change), about) = (&entry.what, &entry.about) else {
+            let about = &entry.about;
+            let all = findings.iter().filter(|finding| !finding.expected);
+            // What a run caused stops being expected when the run ends, but it has no other cause.
+            if let Event::Finding(change) = &entry.what
+                && let FindingChange::Opened { finding } = &**change
+                && !finding.expected
+            {
+                let same = all
+                    .clone()
+                    .find(|other| other.rule == finding.rule && other.subject == *about);
+                entry.cause = same
+                    .and_then(|same| behind(same, findings))
+                    .or(entry.cause.take());
+            }
+            let Event::Cluster(change) = &entry.what else {
                 continue;
             };
-            let all = findings.iter().filter(|it| !it.expected);
-            let named = |id: &str| all.clone().find(|it| it.id() == id && it.subject == *about);
-            let cause = if let Change::FindingOpened { finding } = &**change {
-                // What a run caused stops being expected when the run ends, but it has no other cause.
-                named(&finding.id)
-                    .filter(|_| !finding.expected)
-                    .and_then(|it| behind(it, findings))
-            } else if let Change::Leaders { from, .. } = &**change {
-                why_left(from, findings)
-            } else if matches!(**change, Change::Source { error: Some(_), .. }) {
+            let cause = if matches!(**change, ChangeKind::Leaders { .. }) {
+                of_leaders(change, findings)
+            } else if matches!(**change, ChangeKind::Source { error: Some(_), .. }) {
                 let silences = all.filter(|it| it.rule == Rule::S1 && it.subject == *about);
                 silences
                     .filter_map(|it| root(it, findings))
                     .map(|it| it.title.clone())
                     .next()
-            } else if matches!(**change, Change::Node { .. } | Change::Server { .. }) {
+            } else if matches!(
+                **change,
+                ChangeKind::Node { .. } | ChangeKind::Server { .. }
+            ) {
                 // The findings explain only the latest state.
                 let is_latest = has_state.insert(about.clone()) && !has_recovered(change);
                 let is_open = entry.cause.is_none() || now.since(entry.at) < CORRECTED_WITHIN;
@@ -183,29 +187,51 @@ impl Changes {
     }
 }
 
-/// The cause of a change: the run behind it, or else the root or cause of its subject's finding.
-pub(super) fn of(
+/// The cause of a new state: the run behind it, or else the root or cause of its subject's finding.
+pub(super) fn of_state(
     subject: &Subject,
-    change: &Change,
+    change: &ChangeKind,
     findings: &[Finding],
     run: Option<&RunNote>,
 ) -> Option<String> {
-    if let Change::Leaders { from, .. } = change {
-        return why_left(from, findings);
+    let finding = findings
+        .iter()
+        .find(|finding| describes(finding, subject, change))?;
+    if finding.expected {
+        return run.map(by);
     }
-    let same = findings.iter().find(|it| match change.finding() {
-        Some(own) => it.id() == own.id && it.subject == own.subject,
-        None => describes(it, subject, change),
-    });
-    let expected = change.finding().map(|own| own.expected);
-    if expected.or(same.map(|it| it.expected))? {
-        return run.map(|run| format!("by the run {}", run.words));
+    if has_recovered(change) {
+        return None;
     }
-    behind(same?, findings).filter(|_| !has_recovered(change))
+    behind(finding, findings)
+}
+
+pub(super) fn of_finding(
+    change: &FindingChange,
+    findings: &[Finding],
+    run: Option<&RunNote>,
+) -> Option<String> {
+    let own = change.finding();
+    if own.expected {
+        return run.map(by);
+    }
+    behind(
+        findings
+            .iter()
+            .find(|finding| finding.rule == own.rule && finding.subject == own.subject)?,
+        findings,
+    )
+}
+
+fn by(run: &RunNote) -> String {
+    format!("by the run {}", run.words)
 }
 
 /// Leaders leave a member that is away or drained; nothing on their new member explains it.
-fn why_left(member: &NodeName, findings: &[Finding]) -> Option<String> {
+pub(super) fn of_leaders(change: &ChangeKind, findings: &[Finding]) -> Option<String> {
+    let ChangeKind::Leaders { from: member, .. } = change else {
+        return None;
+    };
     let member = Subject::Node(member.clone());
     let mut all = findings
         .iter()
@@ -214,12 +240,10 @@ fn why_left(member: &NodeName, findings: &[Finding]) -> Option<String> {
     away.map(|it| it.title.clone())
 }
 
-/// Whether the finding reports the state after this change. One about a member's disk does not say why it stopped, nor
-/// one about a policy why somebody changed it.
-fn describes(finding: &Finding, subject: &Subject, change: &Change) -> bool {
+/// Whether the finding reports the state after this change. One about a member's disk does not say why it stopped.
+fn describes(finding: &Finding, subject: &Subject, change: &ChangeKind) -> bool {
     finding.subject.is_about(subject)
-        && !matches!(change, Change::Policy { .. } | Change::Connections { .. })
-        && (!matches!(change, Change::Node { .. })
+        && (!matches!(change, ChangeKind::Node { .. })
             || finding.rule.has(Trait::Member)
             || finding.expected)
 }
@@ -229,26 +253,25 @@ fn during(run: &RunNote) -> String {
 }
 
 /// Whether something is well again; what is still wrong does not explain that.
-fn has_recovered(change: &Change) -> bool {
+fn has_recovered(change: &ChangeKind) -> bool {
     matches!(
         change,
-        Change::Source { error: None, .. }
-            | Change::FindingClosed { now: None, .. }
-            | Change::Node {
+        ChangeKind::Source { error: None, .. }
+            | ChangeKind::Node {
                 to: NodeState::Running,
                 ..
             }
-            | Change::Server {
+            | ChangeKind::Server {
                 to: ServerStatus::Up(None),
                 ..
             }
     )
 }
 
-/// The title of the root of `finding`, or else its first proved cause.
+/// The title of the root of `finding`, or else its first cause.
 fn behind(finding: &Finding, all: &[Finding]) -> Option<String> {
     let mut causes = finding.causes.iter();
-    let proved = causes.find(|cause| cause.proof().is_some());
+    let proved = causes.find(|cause| cause.fact().is_some());
     let root = root(finding, all).map(|root| root.title.clone());
     root.or_else(|| proved.map(ToString::to_string))
 }

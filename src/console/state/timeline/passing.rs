@@ -2,12 +2,13 @@
 //! a new answer beside an old one can look like a state of its own.
 
 use super::{Changes, Event, TimelineEntry};
-use rmqtop_diagnosis::Change;
+use rmqtop_model::ChangeKind;
+
 use rmqtop_model::{Model, Moment, Subject, VipVerdict};
 use std::time::Duration;
 
 /// A state shorter than this comes from a partial update.
-const MOMENT: Duration = Duration::from_secs(1);
+pub(super) const MOMENT: Duration = Duration::from_secs(1);
 /// SSH gives up on a silent host within this time (`ServerAliveInterval` and `ServerAliveCountMax`).
 const SILENCE_SHOWS: Duration = Duration::from_secs(3);
 /// A standby takes over within three of its adverts and a little more. A longer time without a holder is an
@@ -15,14 +16,11 @@ const SILENCE_SHOWS: Duration = Duration::from_secs(3);
 const HANDOVER: Duration = Duration::from_secs(5);
 
 impl TimelineEntry {
-    /// Takes over what is known from the first half of this move, if that is among `halves`.
-    pub(super) fn complete(&mut self, halves: &[Self]) {
-        let half = halves.iter().find(|it| it.about == self.about);
-        if let Some(half) = half.filter(|_| self.vip_move().is_some()) {
-            let was_vacant = half.vip_move().is_some_and(|it| it.to.is_empty());
-            self.vacant_for = was_vacant.then(|| self.at.since(half.at));
-            self.cause = half.cause.clone().or(self.cause.take());
-        }
+    /// Takes over what is known from the first half of this move.
+    pub(super) fn complete(&mut self, half: &Self) {
+        let was_vacant = half.vip_move().is_some_and(|first| first.to.is_empty());
+        self.vacant_for = was_vacant.then(|| self.at.since(half.at));
+        self.cause = half.cause.clone().or(self.cause.take());
     }
 }
 
@@ -32,11 +30,11 @@ impl Changes {
     /// returns the first half, which it removes.
     pub(super) fn join_moves(
         &mut self,
-        change: &mut Change,
+        change: &mut ChangeKind,
         model: &Model,
         now: Moment,
     ) -> Option<TimelineEntry> {
-        let Change::Vip {
+        let ChangeKind::Vip {
             address,
             to,
             left: Some(left),
@@ -70,8 +68,8 @@ impl Changes {
 
     /// The verdict right after a move lacks the answers of the other sources. If it turns out well,
     /// corrects the move's entry and returns `true`: there is nothing more to report.
-    pub(super) fn settle_move(&mut self, change: &Change, now: Moment) -> bool {
-        let Change::Vip {
+    pub(super) fn settle_move(&mut self, change: &ChangeKind, now: Moment) -> bool {
+        let ChangeKind::Vip {
             address,
             to: settled,
             left: None,
@@ -84,7 +82,7 @@ impl Changes {
         let mut recent = recent.take_while(|entry| now.since(entry.at) < SILENCE_SHOWS);
         let last = recent.find(|entry| entry.about == Subject::Vip(*address));
         if let Some(Event::Cluster(before)) = last.map(|entry| &mut entry.what)
-            && let Change::Vip {
+            && let ChangeKind::Vip {
                 to, left: Some(_), ..
             } = &mut **before
             && to.holders == settled.holders
@@ -96,39 +94,29 @@ impl Changes {
         false
     }
 
-    /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state
-    /// is the old one again, so that there is nothing to report.
+    /// Removes the state of a member that `change` ends, if that is newer than `MOMENT`. Returns whether the state is the old
+    /// one again, so that there is nothing to report.
     pub(super) fn forget_passing(
         &mut self,
         subject: &Subject,
-        change: &Change,
+        change: &ChangeKind,
         now: Moment,
     ) -> bool {
-        let recent = self.entries.iter().rev();
-        let mut recent = recent.take_while(|entry| now.since(entry.at) < MOMENT);
-        let ended = recent.find_map(|entry| {
-            let Event::Cluster(before) = &entry.what else {
-                return None;
-            };
-            let is_back = match (&**before, change) {
-                (Change::Node { from, .. }, Change::Node { to, .. }) => *from == Some(*to),
-                (
-                    Change::FindingOpened { finding }
-                    | Change::FindingClosed {
-                        finding,
-                        now: Some(_),
-                        ..
-                    },
-                    Change::FindingClosed {
-                        finding: over,
-                        now: None,
-                        ..
-                    },
-                ) if finding.id == over.id => matches!(**before, Change::FindingOpened { .. }),
-                _ => return None,
-            };
-            (entry.about == *subject).then_some((entry.number, is_back))
-        });
+        let ChangeKind::Node { to, .. } = change else {
+            return false;
+        };
+        let ended = self
+            .entries()
+            .take_while(|entry| now.since(entry.at) < MOMENT)
+            .find_map(|entry| {
+                let Event::Cluster(before) = &entry.what else {
+                    return None;
+                };
+                let ChangeKind::Node { from, .. } = &**before else {
+                    return None;
+                };
+                (entry.about == *subject).then_some((entry.number, *from == Some(*to)))
+            });
         let Some((number, is_back)) = ended else {
             return false;
         };

@@ -38,14 +38,14 @@ impl Changes {
 mod tests {
     use super::*;
     use crate::state::timeline::Event;
-    use rmqtop_diagnosis::Change;
+    use rmqtop_model::ChangeKind;
     use rmqtop_model::Subject;
     use std::time::Duration;
 
     fn kept(millis_apart: u64) -> Vec<u64> {
         let mut changes = Changes::default();
         for to in 0..6000 {
-            let what = Event::Cluster(Box::new(Change::Connections { from: 0, to }));
+            let what = Event::Cluster(Box::new(ChangeKind::Connections { from: 0, to }));
             let now = Moment::ORIGIN.later(Duration::from_millis(to * millis_apart));
             changes.add(what, Subject::Clients, None, now);
         }

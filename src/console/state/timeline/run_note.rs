@@ -1,6 +1,7 @@
 //! What the timeline keeps of a run, to name it beside the changes that it may have made.
 
-use rmqtop_diagnosis::{Change, PolicyKind};
+use rmqtop_model::ChangeKind;
+use rmqtop_model::PolicyKind;
 use rmqtop_model::Shown;
 use rmqtop_runbooks::{Action, Runbook};
 
@@ -53,8 +54,8 @@ impl RunNote {
     }
 
     /// Whether it can have made the change. Few runbooks change a policy.
-    pub(super) fn may_cause(&self, change: &Change) -> bool {
-        let Change::Policy { kind, name, .. } = change else {
+    pub(super) fn may_cause(&self, change: &ChangeKind) -> bool {
+        let ChangeKind::Policy { kind, name, .. } = change else {
             return true;
         };
         *kind == PolicyKind::Policy

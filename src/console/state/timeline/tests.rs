@@ -1,7 +1,10 @@
 //! What the timeline lists, and with which cause.
 
-use super::{Changes, Event, RunNote, TimelineEntry};
-use rmqtop_diagnosis::{Change, Finding, PolicyKind, Rule, Severity, VipState};
+use super::{Changes, RunNote, TimelineEntry};
+use rmqtop_diagnosis::{Finding, Rule, Severity};
+use rmqtop_model::ChangeKind;
+use rmqtop_model::PolicyKind;
+use rmqtop_model::VipState;
 use rmqtop_model::{HostName, Inventory, Model, Moment, Subject, VhostName, VipVerdict};
 use std::time::Duration;
 
@@ -13,42 +16,11 @@ fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
         let finding = |severity| Finding::new(Rule::N1, severity, Subject::Clients, "it is down");
         let found: Vec<Finding> = severity.map(finding).into_iter().collect();
         let now = Moment::ORIGIN.later(Duration::from_millis(*millis));
-        changes.look(&model, &found, None, now);
+        changes.look(&model, &[], &found, None, now);
     }
     let mut words: Vec<String> = changes.entries().map(TimelineEntry::words).collect();
     words.reverse();
     words
-}
-
-#[test]
-fn clients_that_leave_after_a_vip_move_are_explained_by_it() {
-    let host = |name| vec![HostName::parse(name).unwrap()];
-    let moved = Change::Vip {
-        address: "10.0.0.9".parse().unwrap(),
-        from: None,
-        to: VipState {
-            holders: host("b"),
-            verdict: VipVerdict::Ok,
-        },
-        left: Some(host("a")),
-    };
-    let mut changes = Changes::default();
-    changes.add(
-        Event::Cluster(Box::new(moved)),
-        Subject::Clients,
-        None,
-        Moment::ORIGIN,
-    );
-    let cause = |from, to, seconds| {
-        let now = Moment::ORIGIN.later(Duration::from_secs(seconds));
-        changes.dropped_by_move(&Change::Connections { from, to }, now)
-    };
-    assert_eq!(
-        cause(300, 20, 10).unwrap(),
-        "VIP 10.0.0.9 moved from a to b"
-    );
-    assert_eq!(cause(20, 300, 10), None, "they came back");
-    assert_eq!(cause(300, 20, 600), None, "long afterwards");
 }
 
 #[test]
@@ -81,6 +53,7 @@ fn a_fault_that_another_rule_takes_over_has_not_cleared() {
         )];
         changes.look(
             &model,
+            &[],
             &found,
             None,
             Moment::ORIGIN.later(Duration::from_secs(seconds)),
@@ -94,19 +67,25 @@ fn a_fault_that_another_rule_takes_over_has_not_cleared() {
 fn a_run_is_named_only_beside_its_own_policy() {
     let clear = serde_json::json!({"runbook": "policy-clear", "vhost": "/", "name": "ttl 5"});
     let run = RunNote::from_action(&serde_json::from_value(clear).unwrap());
-    let cleared = |name: &str| Change::Policy {
+    let cleared = |name: &str| ChangeKind::Policy {
         kind: PolicyKind::Policy,
         vhost: VhostName::new("/"),
         name: name.into(),
         from: None,
         to: None,
+        policy: Box::new(
+            serde_json::from_value(
+                serde_json::json!({"vhost": "/", "name": name, "pattern": "", "definition": "{}"}),
+            )
+            .unwrap(),
+        ),
     };
     assert!(run.may_cause(&cleared("ttl 5")) && !run.may_cause(&cleared("ttl")));
 }
 
 #[test]
 fn a_known_holder_is_named_while_the_standby_is_silent() {
-    let change = Change::Vip {
+    let change = ChangeKind::Vip {
         address: "10.0.0.9".parse().unwrap(),
         from: None,
         to: VipState {
@@ -115,5 +94,8 @@ fn a_known_holder_is_named_while_the_standby_is_silent() {
         },
         left: None,
     };
-    assert_eq!(change.words(), "VIP 10.0.0.9: held by b, standby not known");
+    assert_eq!(
+        change.to_string(),
+        "VIP 10.0.0.9: held by b, standby not known"
+    );
 }

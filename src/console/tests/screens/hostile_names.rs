@@ -43,5 +43,8 @@ fn a_queue_cannot_name_itself_into_the_remedy(#[case] name: &str) {
     let mut stage = full_disk(name);
     stage.press("tab");
     let text = stage.text(400, 50);
-    assert!(has_row(&text, &["remedy close their consumers"]), "{text}");
+    assert!(
+        has_row(&text, &["remedy  if the folder `quorum`"]),
+        "{text}"
+    );
 }

@@ -2,7 +2,7 @@
 
 use insta::assert_snapshot;
 use rmqtop_console::{Effect, Modal};
-use rmqtop_diagnosis::{Change, Differences};
+
 use rmqtop_model::{
     Cell, FailureKind, Payload, QueueType, Resource, ResourcePage, ResourceRow, Shown, SourceKind,
     Subject,
@@ -269,13 +269,18 @@ fn a_closed_form_is_only_remembered_for_its_policy() {
 
 #[test]
 fn a_change_of_an_operator_policy_is_reported_as_such() {
-    let (mut scene, mut differences) = (article("4.0.5"), Differences::default());
+    let mut scene = article("4.0.5");
     let limit = rule("limit", "^", 3, r#"{"max-length":9}"#);
     let mut changes = |rows| {
         scene.sees(0, Payload::OperatorPolicies(rows));
-        let found = differences.look(&scene.model, &[], scene.now);
-        let all = found.iter().map(Change::words);
-        all.filter(|it| it.contains("policy")).collect::<Vec<_>>()
+        let logged = scene
+            .model
+            .changes
+            .entries()
+            .map(|change| change.kind.to_string());
+        logged
+            .filter(|it| it.contains("policy"))
+            .collect::<Vec<_>>()
     };
     assert!(changes(Cluster::healthy().with_policy(limit).policy_rows()).is_empty());
     assert_eq!(

@@ -2,7 +2,7 @@
 
 use crate::policies;
 use rmqtop_console::{Effect, Event, Msg};
-use rmqtop_diagnosis::{Change, VipState};
+use rmqtop_model::{ChangeKind, VipState};
 use rmqtop_model::{
     InsideReport, Level, LogEntry, LogPage, Moment, Observation, Payload, Program, QueueType,
     SourceId, SourceKind, Subject, VipVerdict,
@@ -262,7 +262,7 @@ fn a_vip_that_never_settles_does_not_fill_the_timeline() {
             holders: vec![host((number + 1) % 2)],
             verdict: VipVerdict::Ok,
         };
-        let moved = Change::Vip {
+        let moved = ChangeKind::Vip {
             address,
             from: None,
             to,
@@ -272,7 +272,7 @@ fn a_vip_that_never_settles_does_not_fill_the_timeline() {
         let event = Event::Cluster(Box::new(moved));
         stage.app.changes.add(event, Subject::Clients, None, now);
     }
-    let left = Event::Cluster(Box::new(Change::Connections { from: 500, to: 0 }));
+    let left = Event::Cluster(Box::new(ChangeKind::Connections { from: 500, to: 0 }));
     let changes = &mut stage.app.changes;
     changes.add(left.clone(), Subject::Clients, None, stage.now);
     assert_eq!(changes.entries().next().unwrap().what, left);

@@ -12,6 +12,24 @@ use rmqtop_testkit::scene::{Scene, Vip, addresses, keepalived, services};
 use rmqtop_testkit::stage::{Stage, shows};
 use std::time::Duration;
 
+/// A timeline with a change log of its own, which sees a scene only when it looks.
+#[derive(Default)]
+struct Follower {
+    timeline: Changes,
+    log: rmqtop_model::ChangeLog,
+}
+
+impl Follower {
+    fn look(&mut self, scene: &Scene, findings: &[rmqtop_diagnosis::Finding]) {
+        let mut model = scene.model.clone();
+        model.changes = std::mem::take(&mut self.log);
+        let logged = model.follow_changes(scene.now);
+        self.timeline
+            .look(&model, &logged, findings, None, scene.now);
+        self.log = std::mem::take(&mut model.changes);
+    }
+}
+
 /// The timeline after the cluster passes through these states.
 fn after(clusters: &[Scene]) -> Stage {
     let mut stage = Stage::on(&healthy());
@@ -26,22 +44,25 @@ fn after(clusters: &[Scene]) -> Stage {
 fn a_handover_is_one_move_and_an_outage_is_two() {
     let moved = "VIP 192.168.0.200 moved from rabbit-node1 to rabbit-node2 in 0.6 s";
     for (vacant_ms, moves) in [(600, 1), (6000, 2)] {
-        let (mut scene, mut changes) = (healthy(), Changes::default());
-        changes.look(&scene.model, &[], None, scene.now);
+        let (mut scene, mut changes) = (healthy(), Follower::default());
+        changes.look(&scene, &[]);
         scene.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
-        changes.look(&scene.model, &[], None, scene.now);
+        changes.look(&scene, &[]);
         scene.passes(Duration::from_millis(vacant_ms));
         scene.sees(1, Payload::Vip(addresses(1, Vip::Held)));
-        changes.look(&scene.model, &[], None, scene.now);
-        assert_eq!(changes.moves().count(), moves);
-        assert_eq!(changes.entries().any(|it| it.words() == moved), moves == 1);
+        changes.look(&scene, &[]);
+        assert_eq!(changes.timeline.moves().count(), moves);
+        assert_eq!(
+            changes.timeline.entries().any(|it| it.words() == moved),
+            moves == 1
+        );
     }
 }
 
 #[test]
 fn a_verdict_that_settles_after_a_move_is_no_entry() {
-    let (mut scene, mut changes) = (healthy(), Changes::default());
-    changes.look(&scene.model, &[], None, scene.now);
+    let (mut scene, mut changes) = (healthy(), Follower::default());
+    changes.look(&scene, &[]);
     let mut verdicts = Vec::new();
     scene.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
     scene.sees(1, Payload::Vip(addresses(1, Vip::Held)));
@@ -49,19 +70,19 @@ fn a_verdict_that_settles_after_a_move_is_no_entry() {
         let mut report = keepalived(0, Daemon::Active);
         report.config.as_mut().unwrap().instances[0].priority = Some(priority);
         scene.sees(0, Payload::Keepalived(report));
-        changes.look(&scene.model, &[], None, scene.now);
+        changes.look(&scene, &[]);
         verdicts.push(scene.model.vips(scene.now)[0].verdict.to_string());
     }
     assert_eq!(verdicts, ["wrong_holder", "ok"]);
-    assert_eq!(changes.entries().count(), 1);
+    assert_eq!(changes.timeline.entries().count(), 1);
 }
 
 #[test]
 fn a_move_is_explained_by_the_failed_check_and_then_by_haproxy() {
-    let (mut scene, mut changes) = (healthy(), Changes::default());
+    let (mut scene, mut changes) = (healthy(), Follower::default());
     let mut cause = |scene: &mut Scene| {
-        changes.look(&scene.model, &[], None, scene.now);
-        let last = changes.moves().next();
+        changes.look(scene, &[]);
+        let last = changes.timeline.moves().next();
         last.and_then(|it| it.cause).unwrap_or_default().to_owned()
     };
     cause(&mut scene);
@@ -87,9 +108,9 @@ fn a_move_is_explained_by_the_failed_check_and_then_by_haproxy() {
 #[test]
 fn a_holder_that_dies_never_shared_the_vip() {
     for (answers_again, moves) in [(false, 1), (true, 2)] {
-        let (mut scene, mut changes) = (healthy(), Changes::default());
+        let (mut scene, mut changes) = (healthy(), Follower::default());
         let mut look = |scene: &mut Scene| {
-            changes.look(&scene.model, &[], None, scene.now);
+            changes.look(scene, &[]);
             scene.passes(Duration::from_secs(1));
         };
         look(&mut scene);
@@ -99,24 +120,24 @@ fn a_holder_that_dies_never_shared_the_vip() {
             look(scene.sees(0, Payload::Vip(addresses(0, Vip::Held))));
         }
         look(scene.fails(0, SourceKind::Vip, FailureKind::Timeout));
-        assert_eq!(changes.moves().count(), moves);
-        assert_eq!(changes.moves().next().unwrap().from.len(), moves);
+        assert_eq!(changes.timeline.moves().count(), moves);
+        assert_eq!(changes.timeline.moves().next().unwrap().from.len(), moves);
     }
 }
 
 #[test]
 fn leaders_move_because_of_the_member_that_they_leave() {
     let cause = |from: usize, to: usize| {
-        let (mut scene, mut changes) = (app_stopped(), Changes::default());
+        let (mut scene, mut changes) = (app_stopped(), Follower::default());
         for leader in [Some(from), None, Some(to)] {
             let mut page = queues::with_ready(&[("paid", 1)]);
             page.rows[0].facts_mut().leader = leader.map(|it| scene.model.members()[it].clone());
             (page.total, page.exist) = (Some(1), Some(1));
             scene.sees(0, Payload::Queues(page));
             let findings = rmqtop_diagnosis::findings::all(&scene.model, scene.now);
-            changes.look(&scene.model, &findings, None, scene.now);
+            changes.look(&scene, &findings);
         }
-        let mut entries = changes.entries();
+        let mut entries = changes.timeline.entries();
         entries
             .find(|it| it.words().contains("leader moved"))
             .unwrap()
@@ -129,16 +150,17 @@ fn leaders_move_because_of_the_member_that_they_leave() {
 
 #[test]
 fn a_leader_move_gets_a_cause_that_is_seen_a_moment_later() {
-    let (mut scene, mut changes) = (app_stopped(), Changes::default());
+    let (mut scene, mut changes) = (app_stopped(), Follower::default());
     let findings = rmqtop_diagnosis::findings::all(&scene.model, scene.now);
     for (leader, known) in [(2, &[][..]), (0, &[]), (0, &findings)] {
         let mut page = queues::with_ready(&[("paid", 1)]);
         page.rows[0].facts_mut().leader = Some(scene.model.members()[leader].clone());
         (page.total, page.exist) = (Some(1), Some(1));
         scene.sees(0, Payload::Queues(page));
-        changes.look(&scene.model, known, None, scene.now);
+        changes.look(&scene, known);
     }
     let moved = changes
+        .timeline
         .entries()
         .find(|it| it.words().contains("leader moved"));
     assert!(
@@ -306,7 +328,7 @@ fn a_run_of_another_process_is_listed_once_and_frees_an_open_menu() {
     assert!(!stage.text(200, 50).contains("another run is under way"));
     let ended = stage.app.changes.entries().filter_map(|it| match &it.what {
         Event::Run { outcome, .. } => Some(outcome.is_some()),
-        Event::Cluster(_) | Event::Topology(_) | Event::Incident(_) => None,
+        Event::Cluster(_) | Event::Finding(_) | Event::Group(_) | Event::Incident(_) => None,
     });
     assert_eq!(ended.collect::<Vec<_>>(), [true, false]);
 }
@@ -427,4 +449,34 @@ fn a_killed_run_that_another_process_finishes_between_two_looks_is_listed() {
     stage.reads(vec![kept(&run_events(usize::MAX), Writer::Gone)]);
     let last = stage.app.changes.entries().next().unwrap().words();
     assert!(last.contains(": done"), "{last}");
+}
+
+#[test]
+fn the_details_of_a_queue_list_its_own_changes() {
+    let mut scene = healthy();
+    let mut stage = Stage::on(&scene);
+    for consumers in [2, 0] {
+        let mut page = queues::with_ready(&[("orders", 9), ("paid", 1)]);
+        let figures = rmqtop_model::QueueFigures {
+            consumers: Some(consumers),
+            ..page.rows[0].figures()
+        };
+        page.rows[0].count(figures);
+        (page.total, page.exist) = (Some(2), Some(2));
+        scene
+            .passes(Duration::from_secs(1))
+            .sees(0, Payload::Queues(page));
+        stage.passes(Duration::from_secs(1)).shows(&scene);
+    }
+    stage.press("3 enter");
+    shows(
+        &stage.text(120, 60),
+        &[&["Recent changes"], &["consumers of orders", "2", "→ none"]],
+    );
+    stage.press("esc down enter");
+    let other = stage.text(120, 60);
+    assert!(
+        other.contains("paid") && !other.contains("Recent changes"),
+        "{other}"
+    );
 }

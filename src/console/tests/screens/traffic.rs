@@ -77,26 +77,7 @@ fn shop() -> Scene {
         ..ConnectionRow::default()
     };
     let consumer = json!({ "vhost": "/", "queue": "orders", "connection": "a->b", "user": "shop" });
-    scene
-        .sees(0, Payload::Queues(queues(&["mail", "orders"])))
-        .sees(
-            0,
-            flow(&json!({ "queues": [Past::of(&[(30, WELL), (370, SLOW)]).queue("orders")] })),
-        )
-        .sees(
-            0,
-            Payload::Connections(ConnectionPage {
-                rows: vec![billing, unnamed],
-                ..ConnectionPage::default()
-            }),
-        )
-        .sees(
-            0,
-            payload(
-                "subscriptions",
-                &json!({ "clients": { "a->b": { "name": "billing", "user": "shop" } }, "consumers": [consumer] }),
-            ),
-        );
+    scene.sees(0, Payload::Queues(queues(&["mail", "orders"]))).sees(0, flow(&json!({ "queues": [Past::of(&[(30, WELL), (370, SLOW)]).queue("orders")] }))).sees(0, Payload::Connections(ConnectionPage { rows: vec![billing, unnamed], ..ConnectionPage::default() })).sees(0, payload("subscriptions", &json!({ "clients": { "a->b": { "name": "billing", "user": "shop" } }, "consumers": [consumer] })));
     scene
 }
 
@@ -302,7 +283,7 @@ fn the_timeline_records_topology_and_folds_what_is_short_lived() {
         entries,
         [
             "binding removed: shop → orders (order.*)",
-            "user changed: anna (administrator)",
+            "user changed: anna: no tags → administrator",
             "2 short-lived objects, the last: queue amq.gen-1",
             "queue added: extra",
         ]

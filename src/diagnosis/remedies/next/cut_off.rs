@@ -3,6 +3,7 @@
 
 use super::{access, names};
 use crate::causes::cause::{Cause, NextStep};
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::remedies::remedy::Remedy;
 use rmqtop_model::text::words::and;
@@ -56,18 +57,21 @@ fn obstacle(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<(Cause, S
         NodeState::Starting
     };
     running.retain(|it| it.state == wanted && it.host.is_some() && it.name != node.name);
-    let others = and(running.iter().map(|it| it.name.host_part()));
+    let peers: Vec<String> = running
+        .iter()
+        .map(|peer| peer.name.host_part().to_owned())
+        .collect();
+    let others = and(&peers);
     running.first()?;
     let is_unknown = |it: &NodeView<'_>| {
         it.name.host_part().parse::<IpAddr>().is_err()
             && matches!(report.finds(&it.name, &[]), Found::Nowhere)
     };
     if running.iter().all(is_unknown) {
-        let cause = Cause::suspected(
-            format!("{host} cannot resolve the names of {others}"),
-            "that keeps it from joining them",
-            "Erlang resolves names differently there (through an inetrc file, or in a container)",
-        );
+        let cause = Cause::from(Fact::NamesUnknown {
+            host: host.clone(),
+            names: peers,
+        });
         let repair = format!("put the name and address of every member into /etc/hosts on {host}");
         return Some((cause, repair));
     }
@@ -85,11 +89,10 @@ fn obstacle(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<(Cause, S
         return names::blame(&stale, host);
     }
     running.iter().all(is_barred).then(|| {
-        let cause = Cause::suspected(
-            format!("{host} cannot reach {others}"),
-            "a firewall, or the network between them",
-            format!("a manual connection from {host} to their ports 4369 and 25672 succeeds"),
-        );
+        let cause = Cause::from(Fact::PeersUnreachable {
+            host: host.clone(),
+            peers,
+        });
         let repair = format!(
             "restore the network from {host} to {others} (ports 4369 and 25672, in both directions)"
         );

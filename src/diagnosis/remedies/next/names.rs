@@ -2,9 +2,10 @@
 //! their hosts files. `cut_off` and partitions name these before they blame a firewall.
 
 use crate::causes::cause::{Cause, NextStep};
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::rules::Rule;
-use rmqtop_model::text::words::{and, some};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Found, HostEntry, HostName, IntoTree, Met, Model, Moment, NameReport, NodeName, NodeState,
     PortKind, Rmqtop, SourceKind,
@@ -83,15 +84,13 @@ fn addresses(model: &Model, host: &HostEntry, node: &NodeName, now: Moment) -> V
 pub(super) fn blame(all: &[StaleName<'_>], first: &HostName) -> Option<(Cause, String)> {
     let own: Vec<&StaleName<'_>> = all.iter().filter(|it| it.on == first).collect();
     own.first()?;
-    let wrong = own.iter().map(|it| {
-        let name = it.node.host_part();
-        format!("{name} to {} instead of {}", it.found, it.right)
+    let names = own
+        .iter()
+        .map(|stale| (stale.node.host_part().to_owned(), stale.found, stale.right));
+    let cause = Cause::from(Fact::NamesStale {
+        host: first.clone(),
+        names: names.collect(),
     });
-    let cause = Cause::suspected(
-        format!("{first} resolves {}", some(wrong)),
-        "the addresses have changed",
-        "those hosts have both addresses",
-    );
     let hosts: BTreeSet<&HostName> = all.iter().map(|it| it.on).into_set();
     let entries = all.iter();
     let entries = entries.map(|it| format!("`{} {}`", it.right, it.node.host_part()));

@@ -5,6 +5,7 @@ mod filling;
 mod onset;
 
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -27,6 +28,8 @@ pub(crate) const CHECK: Check = define_check! {
         next: "Empty the queues that the finding names: their consumers, queue-export --remove and \
             queue-purge all work during an alarm. If something else fills the member, the finding says what.",
         plans: [QueueExport, QueuePurge],
+        check: "Whether its limit differs from the other members'; Usage, for the client or queue that holds the memory; \
+            the folders `quorum` and `stream` in its data directory, and its logs, for the disk.",
         origin: "RabbitMQ documentation, Memory and Disk Alarms.",
     }
     D11 [] {
@@ -63,12 +66,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             title,
         )
         .case(resource)
-        .evidence(figures(model, alarm, now))
-        .causes(odd_limit(model, alarm, now));
+        .evidence(figures(model, alarm, now));
         if let Some(seconds) = onset::alarm_age(model, alarm, now) {
             finding = finding.began(now.earlier(std::time::Duration::from_secs(seconds)));
         }
-        finding = filling::named(finding, model, alarm, now);
+        finding = filling::named(finding, model, alarm, now).causes(odd_limit(model, alarm, now));
         if resource.has_limit() {
             finding.impact.extend(blocked(model, now));
         }
@@ -228,9 +230,8 @@ fn blocked(model: &Model, now: Moment) -> Option<String> {
     })
 }
 
-/// Detects a limit far from the other members' limits. The cause is then the limit, not memory or
-/// disk usage.
-fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
+/// A limit that is far from those of the other members.
+fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Fact> {
     let nodes = model.nodes(now);
     let limits = |is_own: bool| {
         let nodes = nodes
@@ -243,26 +244,22 @@ fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
         })
     };
     let own = limits(true).next()?;
-    let (word, other) = match alarm.resource {
+    let others = match alarm.resource {
         AlarmResource::Memory => {
             let least = limits(false).min()?;
-            (
-                "watermark",
-                (own.saturating_mul(ODD) <= least).then_some(least)?,
-            )
+            (own.saturating_mul(ODD) <= least).then_some(least)?
         }
         AlarmResource::Disk => {
             let most = limits(false).max()?;
-            ("limit", (own >= most.saturating_mul(ODD)).then_some(most)?)
+            (own >= most.saturating_mul(ODD)).then_some(most)?
         }
         AlarmResource::Other(_) => return None,
     };
-    let (own, other) = (bytes(own), bytes(other));
-    Some(Cause::suspected(
-        format!("its {word} is {own}, but {other} on the other members"),
-        "somebody changed it",
-        "its host has a different size",
-    ))
+    Some(Fact::OddLimit {
+        resource: alarm.resource.clone(),
+        own,
+        others,
+    })
 }
 
 /// The usage and limit behind the alarm; `None` if they are missing or predate the alarm.
@@ -324,12 +321,5 @@ fn pinned_segments(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
         "messages are unacknowledged in {}",
         some(holding.iter().map(|row| &row.name))
     );
-    (!holding.is_empty()).then(|| {
-        Cause::suspected(
-            sign,
-            "those keep the segment files of quorum queues on disk",
-            "the folder `quorum` in its data directory is small",
-        )
-        .then("close their consumers")
-    })
+    (!holding.is_empty()).then(|| Cause::unexplained(sign).then("if the folder `quorum` in its data directory is large, close their consumers: a quorum queue keeps its log from its oldest message on"))
 }

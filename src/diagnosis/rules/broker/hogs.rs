@@ -2,8 +2,8 @@
 //! findings about memory and slow members.
 
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::remedies::next::on_cluster;
-use rmqtop_model::text::format::bytes;
 use rmqtop_model::text::words::count;
 use rmqtop_model::{Figure, Model, Moment, NodeName, SourceKind, UsageRow};
 use rmqtop_runbooks::{Advice, Runbook, advice};
@@ -42,8 +42,12 @@ pub(super) fn largest<'a>(
 pub(super) fn holding(model: &Model, row: &UsageRow) -> Cause {
     let memory = row.memory.unwrap_or(0);
     let is_least = row.may_hold_more && row.figures.count(Figure::Uncommitted) == 0;
-    let about = if is_least { "at least" } else { "about" };
-    let held = format!("{} holds {about} {}", who(row), bytes(memory));
+    let holds = |detail: String| Fact::HoldsMemory {
+        holder: who(row),
+        size: memory,
+        is_least,
+        detail,
+    };
     let close = match row.largest.as_ref().filter(|(own, _)| *own >= memory / 2) {
         Some((_, connection)) => {
             on_cluster(model, Runbook::ConnectionClose.command().word(connection)).into()
@@ -51,27 +55,22 @@ pub(super) fn holding(model: &Model, row: &UsageRow) -> Cause {
         None => Advice::from("restarting it"),
     };
     match row.figures.count(Figure::Uncommitted) {
-        _ if !row.is_application() => {
-            Cause::proved(SourceKind::Usage, format!("{held}{}", doing(row))).then(
-                "get its messages consumed, or stop the application that fills or declares it",
+        _ if !row.is_application() => holds(doing(row))
+            .then("get its messages consumed, or stop the application that fills or declares it"),
+        0 if row.figures.count(Figure::Queues) > 0 => {
+            holds(format!(", with its queues{}", doing(row))).then(
+                "restart it, and make it acknowledge its messages and delete the queues that it no \
+                 longer needs",
             )
         }
-        0 if row.figures.count(Figure::Queues) > 0 => Cause::proved(
-            SourceKind::Usage,
-            format!("{held}, with its queues{}", doing(row)),
-        )
-        .then(
-            "restart it, and make it acknowledge its messages and delete the queues that it no \
-                 longer needs",
-        ),
-        0 => Cause::proved(SourceKind::Usage, format!("{held}{}", doing(row))).then(advice!(
+        0 => holds(doing(row)).then(advice!(
             "{} frees that; then make it close what it opens, and read what it subscribes to",
             close
         )),
-        open => Cause::proved(
-            SourceKind::Usage,
-            format!("{held}: {} in an open transaction", count(open, "message")),
-        )
+        open => holds(format!(
+            ": {} in an open transaction",
+            count(open, "message")
+        ))
         .then(advice!(
             "{} frees that, and discards those messages; then make it commit sooner",
             close
@@ -98,18 +97,14 @@ pub(super) fn busiest(model: &Model, node: &NodeName, now: Moment) -> Option<Cau
     } else {
         "clients' and queues' work"
     };
-    let words = format!(
-        "{} causes about {:.0} % of the {whole} on {node}{}",
-        who(row),
-        row.share?,
-        doing(row)
-    );
     Some(
-        Cause::suspected(
-            words,
-            "that slows it down",
-            "it did the same while the member was prompt",
-        )
+        Fact::CausesWork {
+            holder: who(row),
+            percent: row.share?,
+            of: whole,
+            node: node.clone(),
+            detail: doing(row),
+        }
         .then(format!("{step}; do not restart the broker")),
     )
 }

@@ -8,6 +8,7 @@ mod remedy;
 mod waits;
 mod words;
 
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
@@ -35,6 +36,9 @@ pub(crate) const CHECK: Check = define_check! {
         next: "If its host does not answer, bring the host back first. Then start-node NODE if its service \
             is down, or start-app NODE if only the app is stopped.",
         plans: [StartNode, StartApp],
+        check: "Whether its host answers `ping`, and its console; whether the host swaps or waits for its disk; the end \
+            of the broker's log. With `pause_minority` a member stops its own app while it sees no majority. If only \
+            its management port is closed: whether the plugin rabbitmq_management is enabled.",
         origin: "RabbitMQ documentation, Clustering: node failure handling.",
     }
     N2 [Member, ShowsReach, ByMemberRun] {
@@ -192,11 +196,10 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
     } else {
         Runbook::Join
     };
-    let forgotten =
-        "the other members have forgotten it, but it still counts itself as one of them";
+
     let finding = Finding::new(Rule::N4, severity, node.subject(), title)
         .evidence(["the other members do not list it".to_owned()])
-        .proved_by(SourceKind::Management, believes.then_some(forgotten));
+        .causes(believes.then_some(Fact::Forgotten));
     Some(words::answered(
         model,
         node,

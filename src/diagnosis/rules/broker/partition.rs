@@ -2,7 +2,8 @@
 //! only sign of a partition from 4.3 on). Both name the sides: running members that cannot see each
 //! other.
 
-use crate::causes::cause::{Cause, NextStep};
+use crate::causes::cause::NextStep;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -23,6 +24,8 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "The management API of at least two members that disagree.",
         next: "Repair the network first. On Khepri the members then recover automatically; on Mnesia the \
             finding becomes N3.",
+        check: "Whether each side reaches the other on ports 4369 and 25672. If it does, a member may have paused, or \
+            been overloaded.",
         origin: "RabbitMQ documentation, Clustering and Network Partitions; Net Tick Time.",
     }
     N3 [Partition, ShowsReach] {
@@ -104,7 +107,7 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
     });
     let finding = found(Rule::N3, Severity::Critical, PARTITION, model, &pairs)
         .evidence(lines)
-        .proved_by(SourceKind::Management, ["they lost contact with each other; they have reconnected, but the changes made on each side are never merged"]);
+        .causes([Fact::PartitionReported]);
     Some(match trust {
         Some(trust) => {
             finding.answered_by(Runbook::RecoverPartition.command().option("trust", trust))
@@ -153,11 +156,7 @@ fn apart(
         .evidence(lines)
         .evidence((age > 0).then(|| format!("for {age} s")));
     if lasting {
-        finding.causes([Cause::suspected(
-            "each side runs, and says that the other does not",
-            "the network between the sides fails",
-            "each side reaches the other on port 25672: then a member paused, or was overloaded",
-        )])
+        finding
     } else {
         finding.step(NextStep::Wait("wait a moment: members disagree while one starts or stops, and go on disagreeing if the network is cut".into()))
     }

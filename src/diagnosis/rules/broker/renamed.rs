@@ -1,6 +1,7 @@
 //! N13: a node with another name runs on a member's host.
 
 use super::admission;
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
@@ -74,10 +75,7 @@ fn finding(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     };
     let title = format!("{other} runs on {host} instead of {name}{gets}");
     let finding = Finding::new(Rule::N13, Severity::Critical, node.subject(), title)
-        .proved_by(
-            SourceKind::RunningNodes,
-            ["RabbitMQ keeps its data by node name, so it runs without that of the member"],
-        )
+        .causes([Fact::OtherNodeName])
         .step(format!(
             "restore the name, or set NODENAME={name} in rabbitmq-env.conf; then restart the \
              service"
@@ -85,10 +83,7 @@ fn finding(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     Some(match server {
         Some(server) => {
             let remedy = Remedy::from(admission::set_servers(&used, "maint"));
-            finding.answered_by(remedy.or_by_hand(format!(
-                "until then, `set server BACKEND/{} state maint` on the runtime socket of each HAProxy",
-                server.name
-            )))
+            finding.answered_by(remedy.or_by_hand(format!("until then, `set server BACKEND/{} state maint` on the runtime socket of each HAProxy", server.name)))
         }
         None => finding,
     })

@@ -3,6 +3,8 @@
 
 use super::hogs;
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
+use crate::causes::fact::noun;
 use crate::causes::stall;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
@@ -125,14 +127,6 @@ impl RunningMember<'_> {
     }
 }
 
-fn noun(bottleneck: Bottleneck) -> &'static str {
-    match bottleneck {
-        Bottleneck::Cpu => "CPU",
-        Bottleneck::Memory => "memory",
-        Bottleneck::Io => "the disk",
-    }
-}
-
 /// Whether the load of the members is worth asking for.
 pub(crate) fn is_suspected(model: &Model, now: Moment) -> bool {
     !sluggish(model, now).is_empty()
@@ -181,7 +175,7 @@ fn shared_delay(model: &Model, now: Moment) -> Option<Delay> {
     let is_settled = |node| {
         model
             .is_back_for(node, now)
-            .is_none_or(|back| back > Model::DELAY_MEMORY * 2)
+            .is_none_or(|back| back > CATCHING_UP)
     };
     delays.max().filter(|delay| {
         delay.weight >= SLUGGISH
@@ -266,7 +260,10 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         return Vec::new();
     };
     // They are not slow, but waiting for each other.
-    if model.changes.has_split_since(now.earlier(CATCHING_UP).wall)
+    if model
+        .changes
+        .splits
+        .any_since(now.earlier(CATCHING_UP).wall)
         || slow
             .iter()
             .any(|member| stall::is_barred(model, &member.view, now))
@@ -275,7 +272,20 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     }
     let names = and(slow.iter().map(|member| &member.view.name));
     let verb = if slow.len() == 1 { "is" } else { "are" };
-    let title = format!("{names} {verb} running, but slow");
+    // One slow member delays the answers of all.
+    let is_located = slow.len() == 1
+        || slow
+            .iter()
+            .all(|member| member.is_mute() || member.bottleneck().is_some());
+    let title = if is_located {
+        format!("{names} {verb} running, but slow")
+    } else {
+        format!(
+            "the cluster answers slowly: {} took {} s",
+            worst.delay.what,
+            worst.delay.took.as_secs()
+        )
+    };
     let may_be_queued =
         model.queue_count(now) >= Some(CROWDED) && !slow.iter().any(RunningMember::is_strained);
     let limit = if may_be_queued { SLOW * 3 } else { SLOW };
@@ -285,7 +295,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         Severity::Info
     };
     let finding = Finding::new(Rule::N14, severity, model.subject(), title)
-        .also_about(slow.iter().map(|member| member.view.subject()))
+        .also_about(
+            slow.iter()
+                .filter(|_| is_located)
+                .map(|member| member.view.subject()),
+        )
         .evidence(slow.iter().map(RunningMember::describe));
     let hog = slow
         .iter()
@@ -322,15 +336,13 @@ fn cause(worst: &RunningMember<'_>, all: &[RunningMember<'_>]) -> Cause {
         (Some(Bottleneck::Io), _) => format!(
             "`iotop` on {hosts} shows what uses the disk: stop that work, or slow the publishers down"
         ),
-        (None, _) => format!("look at `top` on {hosts}, and at what else polls the management API"),
+        (None, _) => format!(
+            "look at `top` on {hosts}, at packet loss between them (`ping`), and at what else polls the management API"
+        ),
     };
     let step = format!("{step}; do not restart the broker");
     match worst.bottleneck() {
-        Some(what) => Cause::proved(
-            SourceKind::Load,
-            format!("RabbitMQ is waiting for {}", noun(what)),
-        )
-        .then(step),
+        Some(what) => Fact::WaitsFor { resource: what }.then(step),
         None => Cause::not_known(step),
     }
 }

@@ -1,6 +1,5 @@
 //! Owns D15: a member runs, but reports no statistics although other members do.
 
-use crate::causes::cause::Cause;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -19,6 +18,8 @@ pub(crate) const CHECK: Check = define_check! {
             `check` cannot tell it from a member that has just started.",
         next: "Enable the plugin rabbitmq_management_agent there, and compare \
             `management_agent.disable_metrics_collector` with the other members.",
+        check: "Whether `rabbitmq-plugins list -e` shows rabbitmq_management_agent there, and whether its log has a \
+            crash of a collector.",
         origin: "RabbitMQ documentation, Management Plugin: clustering.",
     }
 };
@@ -37,11 +38,6 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let others = and(with.iter().map(|other| &other.name));
         Finding::new(Rule::D15, Severity::Info, node.subject(), title)
             .evidence([format!("statistics are available for {others}")])
-            .causes([Cause::suspected(
-                "only this member has none",
-                "the plugin rabbitmq_management_agent is off there, or its collector has failed",
-                "`rabbitmq-plugins list -e` shows it there, and the node's log has no crash of it",
-            )])
     };
     without.iter().filter(is_odd).map(finding).collect()
 }

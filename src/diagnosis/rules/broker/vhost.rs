@@ -2,6 +2,7 @@
 
 use super::admission;
 use crate::causes::cause::{Cause, Why};
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
@@ -57,13 +58,10 @@ fn advised(
     let on = &host.name;
     let foreign = model.admission(on, now).and_then(|it| it.foreign.as_ref());
     let cause = match foreign {
-        Some(file) => Cause::proved(
-            SourceKind::Admission,
-            format!(
-                "{} owns {}, so the broker cannot write its message store",
-                file.owner, file.path
-            ),
-        ),
+        Some(file) => Cause::from(Fact::ForeignFile {
+            owner: file.owner.clone(),
+            path: file.path.clone(),
+        }),
         None => Cause::from(Why::NotKnown(None)),
     };
     admission::remedied(model, node, now, finding.causes([cause]), |finding| {

@@ -1,6 +1,7 @@
 //! What the samples of a queue show: Q13 (it is full) and Q14 (its dead letters are stuck).
 
 use super::drain;
+use crate::causes::fact::Fact;
 use crate::findings::accepted::capped;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
@@ -69,19 +70,13 @@ fn stuck(queue: &QueueFlow) -> Option<Finding> {
         queue.name,
         count(queue.stuck_letters, "dead letter")
     );
-    let exchange = match target.exchange.as_str() {
-        "" => "the default exchange".to_owned(),
-        name => format!("the exchange {}", Shown::new(name)),
-    };
-    let key = target.key.map_or_else(String::new, |key| {
-        format!(" with the routing key {}", Shown::new(&key))
-    });
-    Some(finding(Rule::Q14, queue, title).proved_by(
-        SourceKind::Flow,
-        [format!(
-            "{exchange}{key} leads to no queue, or to one that is full or unavailable"
-        )],
-    ))
+
+    Some(
+        finding(Rule::Q14, queue, title).causes([Fact::DeadLettersRefused {
+            exchange: Shown::new(&target.exchange),
+            key: target.key.as_deref().map(Shown::new),
+        }]),
+    )
 }
 
 fn full(queue: &QueueFlow) -> Option<Finding> {

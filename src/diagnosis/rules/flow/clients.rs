@@ -1,6 +1,5 @@
 //! Clients that misuse the broker: D23 (a connection runs out of channels) and D24 (connections churn).
 
-use crate::causes::cause::Cause;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -21,6 +20,8 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "The management API with statistics. At most 5000 connections.",
         next: "Make the client close or reuse its channels. connection-close frees them until then.",
         plans: [ConnectionClose],
+        check: "Whether the Channels pane shows traffic or consumers on most of them. If not, the client opens channels \
+            and never closes them.",
         origin: "RabbitMQ documentation, Channels: channel leaks.",
     }
     D24 [Late] {
@@ -30,6 +31,7 @@ pub(crate) const CHECK: Check = define_check! {
         next: "Make the client keep its connection; the brokers' logs name its user. connection-limit 0 \
             --user USER keeps all clients of that user out meanwhile.",
         plans: [ConnectionLimit],
+        check: "Whether a client connects for each message, or crashes and reconnects.",
         origin: "Alert rules of the RabbitMQ cluster operator: HighConnectionChurn.",
     }
 };
@@ -57,11 +59,6 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
                     .then(|| format!("the newest: {}", describe(model, &flow.newest_clients))),
             )
             .evidence(whereabouts(model, &flow.newest_clients))
-            .causes([Cause::suspected(
-                "that is far more than stay open",
-                "a client connects for each message, or crashes and reconnects",
-                "the number of open connections rises as fast",
-            )])
     });
     flow.channel_users
         .iter()
@@ -78,14 +75,16 @@ fn leak(model: &Model, usage: &ChannelUse) -> Option<Finding> {
     } = usage;
     let connection = &client.connection;
     (*limit >= FEW_CHANNELS && channels * 10 >= limit * 9).then(|| {
-        let title = format!("the client {} holds {channels} of its {limit} channels", client.describe(model));
+        let title = format!(
+            "the client {} holds {channels} of its {limit} channels",
+            client.describe(model)
+        );
         Finding::new(
             Rule::D23,
             Severity::Warning,
             Subject::Connection(connection.clone()),
             title,
         )
-        .causes([Cause::suspected("it is close to its limit", "it opens channels and never closes them; make it close or reuse them, or it fills a new connection too", "the Channels pane shows traffic or consumers on most of them")])
         .evidence(whereabouts(model, std::slice::from_ref(client)))
         .also_about([client.identity(model).application])
         .answered_by(Runbook::ConnectionClose.command().word(connection))

@@ -1,7 +1,6 @@
 //! Q22: one consumer of a queue is stalled, while others work.
 
 use super::clients::{describe, whereabouts};
-use crate::causes::cause::Cause;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::symptoms::{queue_label, seconds};
@@ -20,6 +19,8 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "The management API with statistics, and consumers that use AMQP 0-9-1.",
         next: "Restart that client, or close its connection (connection-close); either requeues what it holds. Give it a prefetch limit.",
         plans: [ConnectionClose],
+        check: "Whether that client hangs, whether it acknowledges at all, and whether one task or batch can take this \
+            long.",
         origin: "RabbitMQ documentation, Consumer Prefetch.",
     }
 };
@@ -57,11 +58,7 @@ fn finding(model: &Model, queue: &QueueFlow) -> Option<Finding> {
     Some(
         Finding::new(Rule::Q22, Severity::Warning, queue.subject(), title)
             .evidence(whereabouts(model, &clients))
-            .causes([Cause::suspected(
-                "the queue's other consumers work",
-                "it hangs, or never acknowledges",
-                "one task or batch takes it this long",
-            )])
+            .causes(super::drain::silent_client(model, &clients))
             .also_about(
                 clients
                     .iter()

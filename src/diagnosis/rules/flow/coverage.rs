@@ -1,6 +1,5 @@
 //! S12: what rmqtop cannot say about the flow of messages; and what a calm summary leaves out.
 
-use crate::findings::claims::Claim;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
@@ -47,14 +46,10 @@ pub fn unseen(model: &Model, now: Moment) -> &'static str {
 /// The queue that has grown fastest for a minute, though not yet for long enough to be a finding. It replaces "nothing is
 /// wrong".
 pub fn growing_backlog(model: &Model, now: Moment) -> Option<String> {
-    let read_at = model.flow.seen_at()?.wall;
     let growing = model
         .sampled_queues(now)
         .iter()
-        .filter(|queue| {
-            let claim = Claim::Backlog(queue.figures.messages.unwrap_or(0));
-            !claim.is_contradicted(model, &queue.subject(), read_at)
-        })
+        .filter(|queue| !model.has_drained(&queue.subject(), queue.figures.messages.unwrap_or(0)))
         .filter_map(|queue| Some((queue, queue.recent_growth()?)));
     let (queue, growth) = growing.max_by(|one, other| one.1.total_cmp(&other.1))?;
     Some(format!(

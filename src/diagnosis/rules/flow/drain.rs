@@ -3,11 +3,11 @@
 
 mod remedy;
 
-pub(crate) use remedy::{needs_permission, on_queue};
+pub(crate) use remedy::{needs_permission, of_dead_letters, on_queue, silent_client};
 
 use super::clients;
 use crate::findings::accepted::capped;
-use crate::findings::claims::Claim;
+
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::symptoms::queue_label;
@@ -40,6 +40,8 @@ pub(crate) const CHECK: Check = define_check! {
         next: "Stop the consumer, set the message aside with queue-move --limit 1, and start it again. Let \
             it reject such messages without requeueing them.",
         plans: [QueueMove],
+        check: "Whether the application fails on one message, and whether its jobs outlast its heartbeat, the queue's \
+            consumer timeout or a proxy's idle timeout.",
         origin: "RabbitMQ documentation, Quorum Queues: poison message handling.",
     }
     Q7 [] {
@@ -48,6 +50,9 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "The statistics of at most 2000 queues.",
         next: "Restart the consumers that the finding names; that requeues what they hold. If a message may \
             take this long, accept the finding.",
+        check: "Whether the application hangs or has paused, whether its code acknowledges at all, and how long its \
+            longest job takes. Without heartbeats, a connection that a NAT or a firewall has dropped stays open at \
+            the broker.",
         origin: "RabbitMQ documentation, Consumer Acknowledgements: channel prefetch.",
     }
     Q12 [Late] {
@@ -67,7 +72,7 @@ const FAR: Duration = Duration::from_hours(168);
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut by_rule: BTreeMap<Rule, Vec<Finding>> = BTreeMap::new();
     for found in model.undrained_queues(now) {
-        if found.symptom.is_some() {
+        if found.symptom.is_some() && !has_recovered(model, &found) {
             let finding = explain(model, &found, now);
             by_rule.entry(finding.rule).or_default().push(finding);
         }
@@ -134,6 +139,7 @@ pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Finding {
     .evidence(progress(found))
     .evidence(outlook(model, found, now))
     .evidence(machines(model, found))
+    .evidence(remedy::heartbeats(model, queue))
     .causes(remedy::causes(model, found, now))
     .also_about(culprits(model, found))
     .follows(root(model, found, rule, now))
@@ -160,17 +166,8 @@ fn root(model: &Model, found: &Undrained<'_>, rule: Rule, now: Moment) -> Root {
     }
 }
 
-/// Adds what a newer list could contradict, and since when its messages have waited.
+/// Adds since when its messages have waited.
 fn dated(finding: Finding, model: &Model, found: &Undrained<'_>) -> Finding {
-    let finding = finding.claiming(match found.symptom {
-        Some(Symptom::Deserted) => Claim::Deserted,
-        Some(Symptom::Looping) => Claim::Looping,
-        // A consumer that hoards takes all that arrives, so its rate proves no recovery.
-        Some(Symptom::Stalled) if found.obstacle != DrainObstacle::Hoarding => Claim::Stalled,
-        Some(Symptom::Stalled | Symptom::Growing) | None => {
-            Claim::Backlog(found.queue.figures.messages.unwrap_or(0))
-        }
-    });
     match model.flow.seen_at() {
         Some(read_at) if finding.rule != Rule::Q12 && !found.waited.is_zero() => {
             finding.began(read_at.earlier(found.waited))
@@ -301,4 +298,28 @@ pub(crate) fn explaining(
     let mut rows = model.queue_rows(now).0.iter();
     rows.any(|row| row.name == *name && row.vhost == *vhost && is_unavailable(row))
         .then(|| unavailable.clone())
+}
+
+/// Whether the list of queues, which is read more often than the samples, shows that it is over.
+fn has_recovered(model: &Model, found: &Undrained<'_>) -> bool {
+    let queue = found.queue.subject();
+    let Some(figures) = model.figures_since_samples(&queue) else {
+        return false;
+    };
+    let is_empty = figures.messages == Some(0);
+    let drains = figures.delivered > figures.published.or(Some(0.0)) && !figures.only_redelivers;
+    match found.symptom {
+        Some(Symptom::Deserted) => {
+            model.queues.seen_at() > model.flow.asked_at()
+                && (is_empty || figures.consumers > Some(0))
+        }
+        Some(Symptom::Looping) => is_empty,
+        // A consumer that hoards takes all that arrives, so its rate proves no recovery.
+        Some(Symptom::Stalled) if found.obstacle != DrainObstacle::Hoarding => {
+            is_empty || drains || figures.consumers == Some(0)
+        }
+        Some(Symptom::Stalled | Symptom::Growing) | None => {
+            model.has_drained(&queue, found.queue.figures.messages.unwrap_or(0))
+        }
+    }
 }

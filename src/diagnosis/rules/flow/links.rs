@@ -1,6 +1,7 @@
 //! Q15: a shovel or a federation link does not run.
 
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::accepted::capped;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
@@ -53,15 +54,12 @@ fn finding(links: &[&BrokerLink]) -> Option<Finding> {
         LinkKind::Federation => Resource::Federation,
     };
     let cause = match (&link.reason, link.state.raw(), &link.node) {
-        (Some(reason), ..) => {
-            Cause::proved(SourceKind::Links, format!("the broker says: {reason}"))
-        }
-        (_, "blocked", _) => Cause::proved(
-            SourceKind::Links,
-            "its destination has a memory or disk alarm; it continues when that ends",
-        ),
+        (Some(reason), ..) => Cause::from(Fact::LinkError {
+            reason: reason.clone(),
+        }),
+        (_, "blocked", _) => Fact::LinkBlocked.into(),
         (.., Some(node)) => Cause::not_known(format!("the log of {node}")),
-        (.., None) => Cause::proved(SourceKind::Links, "it is defined, but no member runs it"),
+        (.., None) => Fact::LinkNotRunning.into(),
     };
     let served: Vec<&Shown> = links.iter().filter_map(|it| it.serves.as_ref()).collect();
     let title = format!("the {kind} {name} moves no messages ({})", link.condition());

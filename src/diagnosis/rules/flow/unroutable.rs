@@ -2,6 +2,7 @@
 
 use super::clients::{describe, whereabouts};
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -29,6 +30,8 @@ pub(crate) const CHECK: Check = define_check! {
         next: "`rmqtop list publishers --faults` shows who sends them, and \
             `rmqtop route EXCHANGE KEY` shows why a key misses. Add the binding (bind), correct the routing key, or \
             give the exchange an alternate exchange, whose queue also shows the keys. If it is intended, accept the finding.",
+        check: "The Timeline, for a binding that was removed, or a queue that expired or was deleted and took its \
+            bindings along. At the default exchange, replies to clients that have gone are normal.",
         origin: "Alert rules of the RabbitMQ cluster operator: UnroutableMessages.",
     }
 };
@@ -139,22 +142,19 @@ fn of_unknown_exchange(
              user needs a permission there, and `^$` is enough"
         )
     });
-    finding(flow, senders, severity, model.subject(), title).evidence(rights).step(format!(
-        "{} shows their exchange; add the binding there, or correct the publisher's routing key",
-        model.aim.quoted(command)
-    ))
+    finding(flow, senders, severity, model.subject(), title).evidence(rights).step(format!("{} shows their exchange; add the binding there, or correct the publisher's routing key", model.aim.quoted(command)))
 }
 
 /// Why the clients of this exchange publish whether or not anybody listens.
-fn habit(exchange: &ExchangeFlow) -> Option<&'static str> {
+fn habit(exchange: &ExchangeFlow) -> Option<Fact> {
     let name = exchange.name.raw();
     if exchange.is_celery_broadcast() {
-        Some("Celery sends events and commands whether or not anybody listens")
+        Some(Fact::CeleryBroadcast)
     } else if !exchange.publishers.is_empty()
         && exchange.publishers.iter().all(|client| client.is_mqtt)
         && !name.is_empty()
     {
-        Some("MQTT clients publish whether or not anybody subscribes")
+        Some(Fact::MqttPublishers)
     } else {
         None
     }
@@ -230,7 +230,7 @@ fn of_exchange(
         .evidence(keys)
         .also_about([Subject::exchange(&exchange.vhost, exchange.name.raw())])
         .causes(lost_route(model, exchange, now).filter(|_| severity > Severity::Info))
-        .causes([Cause::proved(SourceKind::Flow, cause).then(step)])
+        .causes([cause.then(step)])
         .began(
             model
                 .flow
@@ -383,13 +383,10 @@ fn lost_route(model: &Model, exchange: &ExchangeFlow, now: Moment) -> Option<Cau
         .filter(|policy| !has_alternate(policy));
     if let Some((winner, hidden)) = winner.zip(policies.find(has_alternate)) {
         return Some(
-            Cause::proved(
-                SourceKind::Policies,
-                format!(
-                    "the policy {} outranks {}, which would give it an alternate exchange",
-                    winner.name, hidden.name
-                ),
-            )
+            Fact::PolicyOutranked {
+                winner: winner.name.clone(),
+                loser: hidden.name.clone(),
+            }
             .then(advice!(
                 "add `alternate-exchange` to {}, or narrow its pattern ({})",
                 winner.name,
@@ -404,15 +401,12 @@ fn lost_route(model: &Model, exchange: &ExchangeFlow, now: Moment) -> Option<Cau
         .iter()
         .any(|row| row.vhost == exchange.vhost && row.name.0.raw().starts_with(&prefix));
     (is_upstream && exchange.keys.as_ref()?.is_empty()).then(|| {
-        Cause::suspected(
-            "it is an upstream, and has no binding",
-            "a federation link has lost its bindings here, as when the exchange is declared anew",
-            "the downstream exchange has no binding either",
+        Cause::unexplained("it is the upstream of a federation link, and has no binding").then(
+            advice!(
+                "if the downstream exchange has bindings, restart the link on that cluster ({})",
+                Runbook::LinkRestart.named()
+            ),
         )
-        .then(advice!(
-            "restart that link on the downstream cluster ({})",
-            Runbook::LinkRestart.named()
-        ))
     })
 }
 
@@ -421,7 +415,7 @@ fn is_rare(exchange: &ExchangeFlow, lost: u64) -> bool {
         || (lost <= 5 && exchange.routed > lost)
 }
 
-fn judge(flow: &FlowReport, exchange: &ExchangeFlow, lost: u64) -> (Severity, &'static str) {
+fn judge(flow: &FlowReport, exchange: &ExchangeFlow, lost: u64) -> (Severity, Fact) {
     match habit(exchange) {
         Some(habit) => (Severity::Info, habit),
         None if exchange.name.is_empty()
@@ -430,30 +424,20 @@ fn judge(flow: &FlowReport, exchange: &ExchangeFlow, lost: u64) -> (Severity, &'
                 .get(&exchange.vhost)
                 .is_some_and(|own| own.has_direct_replies) =>
         {
-            (
-                Severity::Info,
-                "they look like direct replies, which this release counts as unroutable although they arrive",
-            )
+            (Severity::Info, Fact::DirectReplies)
         }
-        None if exchange.kind == "headers" => (
-            Severity::Warning,
-            "no binding of the exchange matched their headers; a number does not match a text",
-        ),
+        None if exchange.kind == "headers" => (Severity::Warning, Fact::NoHeadersMatch),
         None if exchange.name.is_empty() => (
             if is_rare(exchange, lost) {
                 Severity::Info
             } else {
                 Severity::Warning
             },
-            "no queue is named after their routing key; a reply queue may have gone with its client",
+            Fact::NoSuchQueue,
         ),
-        None if exchange.keys.as_ref().is_some_and(Vec::is_empty) => (
-            Severity::Warning,
-            "the exchange has no binding; a queue that expires or is deleted takes its bindings along",
-        ),
-        None => (
-            Severity::Warning,
-            "no binding of the exchange matched their routing key",
-        ),
+        None if exchange.keys.as_ref().is_some_and(Vec::is_empty) => {
+            (Severity::Warning, Fact::NoBinding)
+        }
+        None => (Severity::Warning, Fact::NoKeyMatches),
     }
 }

@@ -6,12 +6,14 @@ pub(crate) mod door;
 
 use super::{server, vip};
 use crate::causes::cause::{Cause, Evidence, NextStep};
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::service_runbook;
 use crate::remedies::remedy::Remedy;
 use crate::rules::broker::member::frozen;
 use crate::rules::{Rule, define_check};
+use rmqtop_model::Shown;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Access, Backend, BalancerReport, BalancerState, FailureKind, Front, HostEntry, HostName, Left,
@@ -37,6 +39,8 @@ pub(crate) const CHECK: Check = define_check! {
         more: "If it does not hold the VIP, only the standby is lost.",
         needs: "The statistics of HAProxy or, if they do not answer, SSH to its host.",
         next: "Start it: the finding gives the command, and says what to repair first.",
+        check: "If it hangs: whether `top` shows haproxy stopped (T) or busy. If keepalived stopped with it: whether \
+            keepalived's check script stops keepalived; then start HAProxy first.",
         origin: "HAProxy management guide, 9: statistics; systemctl(1).",
     }
     H2 [ShowsReach] {
@@ -148,12 +152,7 @@ fn gone(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
         format!("{keeper} says {}", unit.word())
     }))
     .evidence(failure.map(ToString::to_string));
-    Some(explained(model, host, finding, unit, now).causes(by_script(model, host, now)))
-}
-
-/// The check script as the reason why keepalived stopped too.
-fn by_script(model: &Model, host: &HostEntry, now: Moment) -> Option<Cause> {
-    vip::chain(model, host, now)
+    Some(explained(model, host, finding, unit, now).causes(vip::chain(model, host, now)))
 }
 
 /// Adds the cause to H1, or what to check next.
@@ -173,7 +172,7 @@ fn explained(
         Some(UnitState::Failed) => {
             let log = host.services.log_of(service);
             let finding = finding
-                .proved_by(SourceKind::Services, ["the service failed"])
+                .causes([Fact::ServiceFailed { exit: None }])
                 .step(format!("{log} on {name} says why"));
             finding.offers_start(model, host, Front::Haproxy, now)
         }
@@ -181,10 +180,9 @@ fn explained(
             // Container engines do not distinguish a crash from a stop.
             let finding = if host.services.is_container(service) {
                 let log = host.services.log_of(service);
-                finding.causes([Cause::proved(SourceKind::Services, "its container exited")
-                    .then(format!("{log} on {name} says why"))])
+                finding.causes([Fact::ContainerExited.then(format!("{log} on {name} says why"))])
             } else {
-                finding.proved_by(SourceKind::Services, ["the service was stopped"])
+                finding.causes([Fact::Stopped { noun: "service" }])
             };
             finding.offers_start(model, host, Front::Haproxy, now)
         }
@@ -193,10 +191,8 @@ fn explained(
             finding.offers_start(model, host, Front::Haproxy, now)
         }
         _ if model.balancer_hangs(name, now) => {
-            let finding = finding.causes([Cause::suspected(
+            let finding = finding.causes([Cause::unexplained(
                 "it accepts connections, but does not answer",
-                "its process is stopped or overloaded",
-                "`top` there shows haproxy neither stopped (T) nor busy",
             )]);
             if unit.is_some_and(UnitState::is_missing) {
                 return finding.step(format!("restart it by hand on {name}"));
@@ -252,19 +248,14 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
     };
     let finding =
         Finding::new(Rule::H2, severity, Subject::Balancer(name.clone()), title).evidence([known]);
-    let names: Vec<&str> = others.map(|backend| backend.name.as_str()).collect();
+    let names: Vec<Shown> = others.map(|backend| backend.name.clone()).collect();
     if report.backends.is_empty() && host.access != Access::None {
         return Some(finding.answered_by(Remedy::for_subject(Runbook::LbDeploy)));
     }
     Some(match (declared, names.as_slice()) {
-        (Some(_), [_, ..]) => finding.proved_by(
-            SourceKind::Haproxy,
-            [format!(
-                "`backend` in rmqtop's configuration names none of HAProxy's backends ({}), or the \
-             one that it names is `disabled`",
-                and(&names)
-            )],
-        ),
+        (Some(_), [_, ..]) => finding.causes([Fact::UnknownBackend {
+            backends: names.clone(),
+        }]),
         (Some(_), []) => finding.evidence([Evidence::NoCause(NextStep::Manual(advice!(
             "check whether haproxy.cfg on {name} has it, enabled, and \
              whether the statistics page hides it (`stats scope`)"
@@ -439,6 +430,6 @@ fn empty(
             "connect from {on} to the addresses of its servers"
         )))])
     } else {
-        finding.proved_by(SourceKind::Haproxy, causes)
+        finding.causes(causes)
     })
 }

@@ -8,7 +8,8 @@ mod port;
 pub(crate) mod trip;
 
 use super::balancer;
-use crate::causes::cause::{Cause, NextStep};
+use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{self, Check, Severity};
 use crate::rules::broker::vhost;
@@ -18,7 +19,6 @@ use rmqtop_model::{
     CanaryPath, Entrance, FailureKind, Greeting, HostEntry, HostName, Liveness, Model, Moment,
     SourceFailure, SourceId, SourceKind, Subject, VipVerdict, VipView,
 };
-use rmqtop_runbooks::advice;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECK: Check = define_check! {
@@ -35,6 +35,8 @@ pub(crate) const CHECK: Check = define_check! {
             holder's. A router or client may have cached the previous holder: vip-move triggers new \
             gratuitous ARPs.",
         plans: [VipMove],
+        check: "Whether HAProxy listens on the VIP (`ss -ltn` on its holder), an old ARP entry, a firewall on the holder \
+            or before it, and a server whose broker does not answer.",
         origin: "RFC 5798, 8.1: the VIP depends on ARP; the canary compares the paths.",
     }
     D20 [Path] {
@@ -45,6 +47,9 @@ pub(crate) const CHECK: Check = define_check! {
             the brokers.",
         next: "Look at its frontend and servers in the HAProxy pane: maxconn, bind, and whether a server \
             is left. The finding says how the connection failed.",
+        check: "If the connection is refused: its `bind` lines, and a firewall that rejects. If clients wait: each \
+            `maxconn`, and whether HAProxy hangs. If it closes at once: whether a server is left. If nothing \
+            answers: a firewall that drops packets.",
         origin: "HAProxy configuration manual: bind, maxconn; the canary compares the paths.",
     }
     S6 [General] {
@@ -65,6 +70,8 @@ pub(crate) const CHECK: Check = define_check! {
         next: "Put a valid certificate where TLS ends, in HAProxy or in the brokers; then \
             certificate-reload. Check the intermediate certificates too.",
         plans: [CertificateReload],
+        check: "Whether it and each certificate in its chain were renewed and loaded. For one that is not valid yet, the \
+            clocks of its issuer and of this machine.",
         origin: "RFC 5280, 4.1.2.5: validity.",
     }
     S8 [] {
@@ -229,38 +236,20 @@ fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
 
 fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<Cause> {
     let address = vip.address;
-    if failure.kind == FailureKind::Refused {
-        let cause = Cause::suspected(
-            "the connection is refused",
-            "HAProxy does not listen there",
-            "`ss -ltn` on its holder shows the port",
-        );
-        return vec![cause.then(format!(
-            "compare its `bind` lines with {address} and `amqp_port`"
-        ))];
-    }
     let holder = match vip.holders.as_slice() {
         [] => "its holder".to_owned(),
         holders => and(holders),
     };
-    if !failure.kind.suggests_host_dead() {
-        return vec![Cause::suspected(
-            "the port accepts, but no handshake follows",
-            format!("HAProxy on {holder} sent this client to a broker that does not answer"),
-            "the canary reaches every broker directly",
-        )];
-    }
-    vec![
-        Cause::suspected(
-            "the connection gets no answer",
-            format!("packets for {address} do not reach {holder}: an old ARP entry, or a firewall"),
-            format!("HAProxy on {holder} logs this machine's connections to {address}"),
-        ),
-        NextStep::Manual(advice!(
-            "`ip neigh show {address}` here should name the MAC address of {holder}"
+    let cause = if failure.kind == FailureKind::Refused {
+        Cause::unexplained("the connection is refused").then(format!(
+            "compare the `bind` lines of HAProxy on {holder} with {address} and `amqp_port`"
         ))
-        .into(),
-    ]
+    } else if failure.kind.suggests_host_dead() {
+        Cause::unexplained("the connection gets no answer").then(format!("`ip neigh show {address}` here should name the MAC address of {holder}; if it does, look at the firewalls"))
+    } else {
+        Cause::unexplained("the port accepts, but no handshake follows")
+    };
+    vec![cause]
 }
 
 /// D20: no broker answers through this load balancer, but one does by another route.
@@ -327,30 +316,14 @@ fn is_at_vip(model: &Model, host: &HostEntry, now: Moment) -> bool {
 
 fn cause_at_balancer(kind: FailureKind) -> Option<Cause> {
     Some(if kind == FailureKind::Refused {
-        Cause::suspected(
-            "the connection is refused",
-            "HAProxy does not listen there",
-            "`ss -ltn` on its host shows the port: then a firewall rejects clients",
-        )
-        .then("compare its `bind` lines with `amqp_port`")
+        Cause::unexplained("the connection is refused")
+            .then("compare its `bind` lines with `amqp_port`")
     } else if kind == FailureKind::Mute {
-        Cause::suspected(
-            "new clients wait",
-            "the `maxconn` of HAProxy or of its servers is reached, or it hangs",
-            "its statistics answer, and show no queue and no limit reached",
-        )
+        Cause::unexplained("new clients wait")
     } else if kind == FailureKind::Lost {
-        Cause::suspected(
-            "the connection is closed at once",
-            "HAProxy accepts clients and has no server to send them to",
-            "its log names a server for these connections",
-        )
+        Cause::unexplained("the connection is closed at once")
     } else if kind.suggests_host_dead() {
-        Cause::suspected(
-            "the connection gets no answer",
-            "the network or a firewall drops packets to its client port",
-            "tcpdump on its host shows that it answers them",
-        )
+        Cause::unexplained("the connection gets no answer")
     } else {
         return None;
     })
@@ -404,14 +377,9 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
             finding.step("correct the canary's `vhost`, or declare it again if it was deleted"),
         );
     }
-    Some(finding.proved_by(
-        SourceKind::Canary,
-        [format!(
-            "`[clusters.{}.canary]` in your configuration does not match the brokers; clients use \
-         their own logins",
-            model.inventory.cluster
-        )],
-    ))
+    Some(finding.causes([Fact::CanaryMisconfigured {
+        cluster: model.inventory.cluster.clone(),
+    }]))
 }
 
 /// One line per failure reason, listing where it occurred.

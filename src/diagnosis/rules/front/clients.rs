@@ -1,6 +1,7 @@
 //! Owns how clients reach the members: D13 (a member that was down has hardly any clients, because
 //! they reconnected elsewhere and stayed there) and D14 (some clients bypass the load balancers).
 
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -109,9 +110,9 @@ fn at_vip(model: &Model, vip: IpAddr, clients: &str, rows: &[&ConnectionRow]) ->
     let title = format!("{clients} bypassing HAProxy on {ports} of the VIP {vip}");
     let right = model.inventory.amqp_port;
     let right = right.map_or_else(|| "the port".to_owned(), |port| format!("port {port}"));
-    let mut finding = Finding::new(Rule::D14, Severity::Warning, Subject::Vip(vip), title).proved_by(SourceKind::Connections, [
-        format!("the broker on the VIP's holder listens on all addresses, so it answers on {ports} itself"),
-    ]).step(format!(
+    let mut finding = Finding::new(Rule::D14, Severity::Warning, Subject::Vip(vip), title)
+        .causes([Fact::BrokerAnswersAtVip { ports }])
+        .step(format!(
             "give these clients {right} of HAProxy; or bind each broker to its own address \
              (`listeners.tcp.1 = ADDRESS:PORT`) and HAProxy to that port on the VIP"
         ));

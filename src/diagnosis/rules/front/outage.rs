@@ -2,15 +2,14 @@
 //! protocol), V4 (the holder of a VIP drops its packets) and D25 (the handshake fails on every path).
 
 use super::canary;
-use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::{and, some};
 use rmqtop_model::{
-    Front, HeaderMismatch, HostName, IntoTree, Model, Moment, Reach, SourceKind, Subject, VipView,
-    Without,
+    Front, HostName, IntoTree, Model, Moment, Reach, SourceKind, Subject, VipView, Without,
 };
 use rmqtop_runbooks::advice;
 use std::collections::BTreeSet;
@@ -60,11 +59,7 @@ fn dropped(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     let keyword = model.drops_vip(holder, address, now)?;
     let title =
         format!("{holder} holds the VIP {address}, but drops its packets: clients cannot connect");
-    let cause = Cause::suspected(
-        format!("keepalived.conf has `{keyword}`"),
-        "with it, keepalived adds a firewall rule against the VIP",
-        "a client connects to the VIP",
-    );
+    let cause = Fact::DropsVipPackets { keyword };
     let step = advice!(
         "remove `{keyword}` from keepalived.conf on {}; then {}, and the same on each standby",
         and(model.inventory.vrrp_hosts().map(|it| &it.name)),
@@ -104,14 +99,7 @@ fn mismatch(model: &Model, now: Moment) -> Option<Finding> {
     } else {
         (Severity::Critical, "some clients cannot connect".to_owned())
     };
-    let cause = match mismatch {
-        HeaderMismatch::Missing => {
-            "rabbitmq.conf has `proxy_protocol = true`, but the `server` lines lack `send-proxy`"
-        }
-        HeaderMismatch::Unexpected => {
-            "the `server` lines have `send-proxy`, but rabbitmq.conf lacks `proxy_protocol = true`"
-        }
-    };
+
     Some(
         Finding::new(
             Rule::H7,
@@ -123,7 +111,9 @@ fn mismatch(model: &Model, now: Moment) -> Option<Finding> {
             all.iter()
                 .map(|(on, server, _)| format!("{} on {on}", server.name)),
         )])
-        .causes([Cause::proved(SourceKind::ConfigFiles, cause)]),
+        .causes([Fact::ProxyHeaderMismatch {
+            mismatch: *mismatch,
+        }]),
     )
 }
 

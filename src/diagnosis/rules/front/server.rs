@@ -10,7 +10,7 @@ mod ways;
 pub(crate) use ways::{shut, way_in};
 
 use super::balancer;
-use crate::causes::cause::{Cause, NextStep};
+use crate::causes::cause::NextStep;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::broker::admission;
@@ -39,6 +39,9 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "The statistics of HAProxy and the management API.",
         next: "Look at the check that fails: it is in the evidence. Perhaps nothing listens on the AMQP \
             port, or a firewall blocks it.",
+        check: "A firewall between the load balancers and the node; the address and port of its `server` line; whether \
+            the node is drained, which some releases do not report; suspended listeners (`rabbitmqctl \
+            resume_listeners`).",
         origin: "HAProxy management guide, 9.1: check_status.",
     }
     D2 [Server, ShowsReach, ByPartition, ByMemberRun] {
@@ -265,10 +268,7 @@ fn still_up(model: &Model, seen: &ServerViews<'_>) -> Option<Finding> {
         .evidence(up.iter().map(line));
     Some(cause::explained(
         finding,
-        cause::of_still_up(&up)
-            .into_iter()
-            .map(|words| Cause::proved(SourceKind::Haproxy, words))
-            .collect(),
+        cause::of_still_up(&up),
         &cause::next(&up),
     ))
 }

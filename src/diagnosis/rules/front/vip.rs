@@ -44,6 +44,8 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "SSH to the hosts that hold the VIP.",
         next: "Each host believes that it is alone: find out why VRRP advertisements are lost between them \
             (firewall, protocol 112, different virtual_router_id or password).",
+        check: "Whether the network or a firewall drops IP protocol 112, whether both instances use the same interface, \
+            and whether one keepalived hangs.",
         origin: "VRRP, RFC 5798, 6.4: a backup that hears no advert takes over.",
     }
     V1 [ShowsReach, General] {
@@ -328,7 +330,7 @@ fn unknown(model: &Model, vip: &VipView, now: Moment) -> Finding {
         .evidence(line)
         .evidence(sessions(model, now))
         .causes(is_shut.then(|| causes::of_shut(model)))
-        .proved_by(SourceKind::Keepalived, causes::of_unknown(model, vip, now))
+        .causes(causes::of_unknown(model, vip, now))
 }
 
 /// The result of an AMQP handshake through the address.

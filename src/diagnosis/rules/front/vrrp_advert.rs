@@ -1,6 +1,5 @@
 //! Owns D17: keepalived advertises a priority that its file does not give it.
 
-use crate::causes::cause::Cause;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next::service_runbook;
@@ -17,6 +16,7 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "tcpdump and root on the holder. Adverts are captured while the VIP pane is shown, and by \
             `lint`; never in read-only mode.",
         next: "Check that the file says what you want, then reload keepalived.",
+        check: "Whether the file was changed after keepalived last read it, and whether keepalived reads another file.",
         origin: "RFC 5798, 5.2.4: priority; keepalived.conf(5): weight.",
     }
 };
@@ -25,11 +25,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let found = model.adverts.keys().filter_map(|host| {
         let mut vips = model.inventory.vips.iter();
         let title = vips.find_map(|vip| model.odd_priority(host, *vip, now))?;
-        let cause = Cause::suspected(
-            "its adverts differ from its file",
-            "the file was changed, and keepalived was not reloaded",
-            "keepalived started after the file's last change: then it reads another file",
-        );
+
         let finding = Finding::new(
             Rule::D17,
             Severity::Warning,
@@ -37,7 +33,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             title,
         );
         let reload = service_runbook(model.inventory.host(host)?, Front::Keepalived, "reload");
-        Some(finding.causes([cause]).answered_by(reload))
+        Some(finding.answered_by(reload))
     });
     found.collect()
 }

@@ -3,6 +3,7 @@
 //! nodes share one finding, however many there are.
 
 use super::damage;
+use crate::causes::fact::Fact;
 use crate::findings::accepted::capped;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
@@ -158,16 +159,16 @@ fn finding(
         let view = model.node(name, now);
         let state = view.state;
         if state == NodeState::Running && view.draining == Some(true) {
-            return Some(format!("{name} is drained"));
+            return Some(Fact::MemberDrained {
+                node: (*name).clone(),
+            });
         }
-        if state == NodeState::NotRunning {
-            return Some(format!("{name} is not running"));
-        }
-        state
-            .is_away()
-            .then(|| format!("{name} is not running: {}", state.words()))
+        state.is_away().then(|| Fact::MemberAway {
+            node: (*name).clone(),
+            state,
+        })
     });
-    let away: Vec<String> = away.collect();
+    let away: Vec<Fact> = away.collect();
     let follows = !nodes.is_empty() && away.len() == nodes.len();
     let root = match nodes {
         [node] => Root::member(node),
@@ -186,7 +187,7 @@ fn finding(
     let finding = Finding::new(rule, severity, subject, title)
         .case(trouble.words())
         .evidence([names(rows)])
-        .proved_by(SourceKind::Management, away);
+        .causes(away);
     if root.is_some() {
         // No other finding says how maintenance mode ends an outage.
         let is_drained = |it: &&&NodeName| model.node(it, now).draining == Some(true);
@@ -217,12 +218,12 @@ fn unseen(model: &Model, gap: &str) -> Finding {
         page.exist.is_some_and(|exist| exist > read)
             && page.total.is_some_and(|total| total <= read)
     });
-    let cause = "the user has no permissions on some virtual hosts (an administrator grants them with permission-set)";
+
     // The broker hides no virtual host from an administrator.
     let sees_all = model
         .user
         .last()
         .is_some_and(|user| user.has_any(&["administrator"]));
     Finding::new(Rule::Q3, Severity::Unknown, model.subject(), title)
-        .proved_by(SourceKind::Queues, (hides && !sees_all).then_some(cause))
+        .causes((hides && !sees_all).then_some(Fact::HiddenVhosts))
 }

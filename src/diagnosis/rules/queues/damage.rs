@@ -2,6 +2,7 @@
 //! (damaged replicas that those two do not show).
 
 use crate::causes::cause::{Cause, NextStep};
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{may_run, on_member};
@@ -10,7 +11,7 @@ use crate::rules::broker::restart::recent_start;
 use crate::rules::{Rule, define_check};
 use rmqtop_forecast::outage::side_effects::qualified;
 use rmqtop_model::queues::trouble;
-use rmqtop_model::text::words::{and, count, some};
+use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
     IntoTree, Model, Moment, NodeName, QueueRow, QueueTrouble, QueueType, ReplicaState, SourceKind,
     Subject,
@@ -31,6 +32,8 @@ pub(crate) const CHECK: Check = define_check! {
             only while another one is offline.",
         next: "replica-repair NODE replaces them from the other members.",
         plans: [ReplicaRepair],
+        check: "Whether its disk or its network is stalled. If not, its log may have diverged from its leader's, as \
+            after lost writes.",
         origin: "Seen on RabbitMQ 3.10 and 4.3 with a damaged segment file.",
     }
 };
@@ -95,11 +98,7 @@ fn stuck(model: &Model, now: Moment) -> Vec<Finding> {
             Subject::Node(node.clone()),
             title,
         );
-        let cause = Cause::suspected(
-            "it runs, but follows no leader",
-            "the log of a replica has diverged from its leader's, for example after lost writes",
-            "its disk or its network is stalled",
-        );
+        let cause = Cause::unexplained("it runs, but follows no leader");
         offer(
             finding.evidence([some(queues)]).causes([cause]),
             model,
@@ -135,7 +134,7 @@ pub(super) fn explain(
     };
     // A repair needs the majority that the return of this member brings.
     if let Some(first) = away.first().filter(|_| *trouble != QueueTrouble::Thin) {
-        let finding = finding.causes(is_damaged(model, node, now).then(|| crashed(&and(&idle))));
+        let finding = finding.causes(is_damaged(model, node, now).then(|| crashed(&idle)));
         return finding.follows(Root::member(first));
     }
     let quorum = rows
@@ -145,12 +144,11 @@ pub(super) fn explain(
     let Some(row) = quorum else {
         // Its supervisor has given up, so waiting does not help.
         if *trouble == QueueTrouble::Stopped("crashed") {
-            let why = "the process of the queue crashed too often; its files are still there";
             let step = advice!(
                 "remove the cause that the log of {node} gives, and then {}",
                 restart
             );
-            return finding.proved_by(SourceKind::Queues, [why]).step(step);
+            return finding.causes([Fact::QueueCrashedTooOften]).step(step);
         }
         return finding.step(NextStep::Wait(advice!(
             "wait for {node} to start them again; if that never comes, remove the cause that \
@@ -169,7 +167,7 @@ pub(super) fn explain(
         ),
     };
     finding.causes([
-        crashed(&and(&idle)),
+        crashed(&idle),
         NextStep::Manual(advice!(
             "if the log of {node} blames its disk or its limits, correct that, and \
              {}. If the files are damaged: {}",
@@ -180,11 +178,11 @@ pub(super) fn explain(
     ])
 }
 
-fn crashed(nodes: &str) -> Cause {
-    Cause::proved(
-        SourceKind::Replicas,
-        format!("the replicas on {nodes} have crashed"),
-    )
+fn crashed(nodes: &[&NodeName]) -> Cause {
+    Fact::ReplicasCrashed {
+        nodes: nodes.iter().copied().cloned().collect(),
+    }
+    .into()
 }
 
 /// A member stops its replicas for maintenance too, and starts them last, so only a later report is proof.
@@ -223,7 +221,7 @@ fn repair(finding: Finding, model: &Model, node: &NodeName, now: Moment) -> Find
             then
         )));
     }
-    offer(finding.causes([crashed(node.as_str())]), model, node)
+    offer(finding.causes([crashed(&[node])]), model, node)
 }
 
 fn offer(finding: Finding, model: &Model, node: &NodeName) -> Finding {

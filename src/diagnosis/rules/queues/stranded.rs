@@ -2,6 +2,7 @@
 //! Q18 (no copy survives).
 
 use crate::causes::cause::{Cause, NextStep};
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next::on_cluster;
@@ -89,15 +90,19 @@ fn revive(model: &Model, gone: &[&NodeName], now: Moment) -> Vec<Cause> {
         ));
         return vec![step.into()];
     };
-    let why = format!(
-        "the surviving replicas keep their messages, but RabbitMQ {version} cannot force a majority"
-    );
+
     let step = NextStep::Manual(advice!(
         "bring back the host of {node}, or install an empty one under that name; then {} \
          restores the majority. Add a second host only when the queues work",
         on_cluster(model, Runbook::Rejoin.on(node))
     ));
-    vec![Cause::proved(SourceKind::Management, why), step.into()]
+    vec![
+        Fact::CannotForceMajority {
+            release: version.to_string(),
+        }
+        .into(),
+        step.into(),
+    ]
 }
 
 /// The command for some queues of the first one's virtual host.

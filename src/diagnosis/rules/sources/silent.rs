@@ -2,17 +2,17 @@
 //! member's state is listed under that member's finding; one that is expected from the
 //! configuration is not reported.
 
-use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
+use crate::causes::fact::failure_meaning;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{self, Check, Severity, accepted};
 use crate::rules::broker::member::frozen;
 use crate::rules::broker::{renamed, slow};
 use crate::rules::front::{balancer, canary, server};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::changes::span;
 use rmqtop_model::{
-    Access, Demand, FailureKind, HostName, IntoTree, Liveness, Model, Moment, NodeName, NodeState,
-    Reading, Rmqtop, SourceFailure, SourceId, SourceKind, Subject, System, TlsFault,
+    Access, Demand, FailureKind, HostName, IntoTree, Liveness, Model, Moment, NodeState, Reading,
+    Rmqtop, SourceFailure, SourceId, SourceKind, Subject, System, TlsFault,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,17 +32,14 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "Nothing: the failed request is the evidence.",
         next: "Correct what the evidence names: a stopped program, a password, a permission, a port or a \
             host key.",
+        check: "If nothing listens on the management port of a running member: whether the plugin rabbitmq_management is \
+            on, and its port. If SSH is refused: whether sshd runs, and its port. If it is slow: the host's load.",
         origin: "A rule of rmqtop: missing data never counts as healthy.",
     }
 };
 
 /// A source whose pane is open is tried again within this time, whatever its failure.
 const STILL_POLLED: Duration = Duration::from_secs(70);
-
-/// A member opens its management port within this time of its start …
-const BOOT: Duration = Duration::from_secs(60);
-/// … and is gone within this time of closing it.
-const STOP: Duration = Duration::from_secs(30);
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut by_cause: BTreeMap<SharedCause<'_>, Vec<(SourceKind, &SourceFailure)>> =
@@ -97,7 +94,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     }
     let is_blind = findings::is_blind(model, now);
     let found = by_cause.into_iter().map(|(cause, met)| {
-        let found = finding(model, &cause, &met, now);
+        let found = finding(model, &cause, &met);
         let severity = if is_blind && found.severity == Severity::Warning {
             Severity::Unknown
         } else {
@@ -212,7 +209,6 @@ fn finding(
     model: &Model,
     cause: &SharedCause<'_>,
     met: &[(SourceKind, &SourceFailure)],
-    now: Moment,
 ) -> Finding {
     let lines: BTreeSet<String> = met
         .iter()
@@ -227,7 +223,7 @@ fn finding(
         .case(cause.kind)
         .evidence(lines)
         // A consequence needs no cause of its own: its root finding is the cause.
-        .causes(why(model, cause, met, now).filter(|_| cause.root.is_none()))
+        .causes(why(model, cause, met).filter(|_| cause.root.is_none()))
         .follows(cause.root.clone())
 }
 
@@ -400,74 +396,23 @@ fn severity(kind: FailureKind) -> Severity {
     }
 }
 
-/// The management port also closes while a member stops, starts or is drained.
-pub(crate) fn plugin_off(model: &Model, node: &NodeName, now: Moment) -> Option<Cause> {
-    let last = model.changes.of_member(node);
-    let is_settled = last.is_none_or(|change| span::between(change.at, now.wall) > BOOT);
-    is_settled.then(|| {
-        Cause::suspected(
-            "the node runs",
-            "the plugin rabbitmq_management is off there, or listens on a port other than the configured `port`",
-            "it is just starting or stopping, or was drained",
-        )
-    })
-}
-
 /// What the failure itself says, if that is more than the title does.
 fn why(
     model: &Model,
     cause: &SharedCause<'_>,
     met: &[(SourceKind, &SourceFailure)],
-    now: Moment,
-) -> Option<Cause> {
-    let (source, failure) = met.first()?;
-    let words = match cause.kind {
-        FailureKind::Refused if cause.system == System::Api => {
-            // A member that stops closes this port first, and its peers notice only then.
-            let host = model.inventory.host(cause.host?)?;
-            let status = model.source(*source, &host.name)?;
-            let has_lasted = status.answered_at.is_none_or(|at| now.since(at) > STOP);
-            return plugin_off(model, host.node.as_ref()?, now).filter(|_| has_lasted);
-        }
-        FailureKind::Refused if cause.system == System::Host => {
-            "sshd is not running there, or listens on another port"
-        }
-        FailureKind::Slow => "it is overloaded",
-        FailureKind::HeldUp => {
-            "a member does not answer, and the others wait for it until net_ticktime expires"
-        }
-        FailureKind::Unreachable => "no route, or the name does not resolve",
-        FailureKind::Lost => "the connection was cut",
-        FailureKind::Unauthorized => {
-            "the user or the password is wrong; no further attempts for now"
-        }
-        FailureKind::Forbidden if cause.system == System::Api => {
-            "the user lacks the tag `monitoring`"
-        }
-        FailureKind::Forbidden => "the user has no permission to see it",
-        FailureKind::Absent => "the endpoint, the program or the file does not exist there",
-        FailureKind::Malformed => "the answer is not that of the expected program",
-        FailureKind::HostKey => {
-            "the host was reinstalled, or somebody is intercepting the connection: compare the key \
-            before accepting it"
-        }
-        FailureKind::Login => "the SSH key is not accepted there",
-        FailureKind::Forward => {
-            "it is reached through SSH (`via_ssh`), which refuses the connection or forwards no ports"
-        }
-        FailureKind::Tls => TlsFault::of(failure.message.as_str()).cause(),
-        FailureKind::Probe | FailureKind::OutdatedProbe => &format!(
-            "a probe fits one release and configuration: install what {} prints",
-            model.aim.quoted(Rmqtop::Probe)
-        ),
-        FailureKind::Secret => "the password could not be read",
-        FailureKind::Refused
-        | FailureKind::Timeout
-        | FailureKind::Mute
-        | FailureKind::Server
-        | FailureKind::TooLarge
-        | FailureKind::NotConfigured
-        | FailureKind::Local => return None,
-    };
-    Some(Cause::proved(*source, words))
+) -> Option<Fact> {
+    let (_, failure) = met.first()?;
+    let (kind, is_api) = (cause.kind, cause.system == System::Api);
+    if kind == FailureKind::Tls {
+        return Some(Fact::TlsFails {
+            fault: TlsFault::of(failure.message.as_str()),
+        });
+    }
+    if kind.is_of_probe() {
+        return Some(Fact::ProbeDoesNotFit {
+            command: model.aim.quoted(Rmqtop::Probe),
+        });
+    }
+    failure_meaning(kind, is_api).map(|_| Fact::SourceFails { kind, is_api })
 }

@@ -1,7 +1,8 @@
 //! What `check --broker-log` has read (A10), and what repeated at the end of a log that is no longer current (F6).
 
 use super::repeats;
-use crate::causes::cause::{Cause, NextStep, Proof};
+use crate::causes::cause::NextStep;
+use crate::causes::fact::Fact;
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::client_remedy;
@@ -115,7 +116,10 @@ fn failed_boot(model: &Model, boot: &FailedBoot, now: Moment) -> Finding {
     } else {
         Severity::Critical
     };
-    let cause = Cause::proved(Proof::Log, boot.cause.clone().unwrap_or_default()).then(
+    let cause = Fact::FailedBoot {
+        reason: boot.cause.clone().unwrap_or_default(),
+    }
+    .then(
         boot.remedy
             .clone()
             .unwrap_or_else(|| "remove the cause of that error".to_owned()),

@@ -4,7 +4,8 @@
 use super::{queue_label, seconds};
 use crate::causes::cause::Cause;
 use crate::findings::accepted::capped;
-use crate::findings::claims::Claim;
+use crate::rules::flow::drain;
+
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::flow::clients::{describe, whereabouts};
@@ -22,6 +23,7 @@ pub(crate) const CHECK: Check = define_check! {
         impact: "Its messages wait longer and longer",
         needs: "The management API with statistics; for streams, the plugin rabbitmq_stream_management.",
         next: "Read the log of the client that the finding names, and restart it if it hangs.",
+        check: "Whether the client hangs or grants no credit, and whether this is a burst that it works off later.",
         origin: "The brokers' samples: the depth of a queue, and the data sent to a reader.",
     }
 };
@@ -44,9 +46,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut found: Vec<Finding> = model
         .sampled_queues(now)
         .iter()
-        .filter_map(|queue| {
-            of_queue(model, queue).or_else(|| of_unread(queue, model.flow.seen_at()?))
-        })
+        .filter_map(|queue| of_queue(model, queue).or_else(|| of_unread(model, queue, now)))
         .collect();
     for finding in readers.iter().map(|reader| of_reader(model, reader)) {
         match found
@@ -110,28 +110,23 @@ fn consumers(model: &Model, queue: &QueueFlow) -> String {
 
 fn of_queue(model: &Model, queue: &QueueFlow) -> Option<Finding> {
     let backlog = queue.uncounted_backlog()?;
+    if model.has_drained(&queue.subject(), backlog.grown) {
+        return None;
+    }
     let title = format!(
         "the consumers of {} fall behind: {} have piled up in {}",
         queue_label(&queue.vhost, &queue.name),
         count(backlog.grown, "message"),
         seconds(backlog.seconds)
     );
-    let cause = Cause::suspected(
-        "its backlog only grows",
-        format!(
-            "{} {}",
-            consumers(model, queue),
-            if queue.figures.unacknowledged == Some(0) {
-                "asks for no more: it hangs, or grants no credit"
-            } else {
-                "hangs, or is too slow"
-            }
-        ),
-        "this is a burst, which it works off later",
-    );
+    let who = consumers(model, queue);
+    let cause = Cause::unexplained(if queue.figures.unacknowledged == Some(0) {
+        format!("{who} holds no message, and asks for none")
+    } else {
+        format!("{who} takes less than arrives")
+    });
     Some(
         Finding::new(Rule::F5, severity(backlog.seconds), queue.subject(), title)
-            .claiming(Claim::Backlog(backlog.grown))
             .evidence([format!(
                 "they hold {}; the broker has no count of what they finish",
                 queue.figures.unacknowledged?
@@ -151,11 +146,7 @@ fn of_reader(model: &Model, reader: &StalledReader) -> Finding {
         seconds(reader.seconds),
         count(reader.lag, "message")
     );
-    let cause = Cause::suspected(
-        "it is still connected",
-        "it hangs, and asks for no more",
-        "one batch takes it this long",
-    );
+    let cause = Cause::unexplained("it is still connected");
     Finding::new(
         Rule::F5,
         severity(reader.seconds),
@@ -170,7 +161,14 @@ fn of_reader(model: &Model, reader: &StalledReader) -> Finding {
 }
 
 /// Its consumer may be about to start, so this stays info until Q12 takes over.
-fn of_unread(queue: &QueueFlow, read_at: Moment) -> Option<Finding> {
+fn of_unread(model: &Model, queue: &QueueFlow, now: Moment) -> Option<Finding> {
+    let read_at = model.flow.seen_at()?;
+    if model
+        .figures_since_samples(&queue.subject())
+        .is_some_and(|figures| figures.messages == Some(0) || figures.consumers > Some(0))
+    {
+        return None;
+    }
     let backlog = queue.unread_backlog().filter(|backlog| {
         (60..600).contains(&backlog.seconds)
             && !queue.may_delay()
@@ -182,9 +180,13 @@ fn of_unread(queue: &QueueFlow, read_at: Moment) -> Option<Finding> {
         count(backlog.grown, "message"),
         seconds(backlog.seconds)
     );
-    Some(
-        Finding::new(Rule::F5, Severity::Info, queue.subject(), title).step(
+    let finding = Finding::new(Rule::F5, Severity::Info, queue.subject(), title)
+        .began(read_at.earlier(Duration::from_secs(backlog.seconds)));
+    Some(match drain::of_dead_letters(model, queue, now) {
+        Some(cause) => finding.causes([cause]),
+        None => finding.step(
             "start its consumer, or find what has begun to route messages there: a new binding, \
-             policy or routing key",).claiming(Claim::Deserted).began(read_at.earlier(Duration::from_secs(backlog.seconds))),
-    )
+             policy or routing key",
+        ),
+    })
 }

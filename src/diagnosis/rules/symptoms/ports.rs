@@ -3,6 +3,7 @@
 
 use super::stopped::{Episode, episodes};
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{on_cluster, on_member};
@@ -24,6 +25,8 @@ pub(crate) const CHECK: Check = define_check! {
         needs: "The management API; for the ports of HAProxy, SSH or a current probe.",
         next: "Open the port, enable its plugin, or complete the chain, as the finding says. If only this machine is kept \
                out, accept the finding.",
+        check: "A firewall on the host or before it, and whether anything listens. For a failed handshake: whether the \
+            certificate and its key can be read, and whether a current cipher is allowed.",
         origin: "A connection to each client port, without a login.",
     }
     F7 [Late, Symptom] {
@@ -317,50 +320,14 @@ impl FailedProbe<'_> {
         };
         let reload = on_cluster(model, Runbook::CertificateReload);
         match self.fault {
-            PortFault::Closed(_) => Cause::suspected(
-                "the host answers elsewhere",
-                format!(
-                    "a firewall on {host} or before it closes that port, or nothing listens \
-                         there"
-                ),
-                "only this machine is kept out",
-            )
-            .then(format!(
-                "look for the port in `nft list ruleset`, `iptables -S` and `ss -ltn` on \
-                     {host}, and open it"
-            )),
-            PortFault::NoListener => Cause::suspected(
-                "no member lists such a listener",
-                format!("the plugin or the listener for {protocol} is off"),
-                "that proxy is no longer needed",
-            )
-            .then(
+            PortFault::Closed(_) => Cause::not_known(format!("look for the port in `nft list ruleset`, `iptables -S` and `ss -ltn` on {host}, and open it")),
+            PortFault::NoListener => Fact::NoListener { protocol: protocol.clone() }.then(
                 "enable the plugin on every member with `rabbitmq-plugins enable`, and \
                      compare `rabbitmq-diagnostics listeners` with haproxy.cfg",
             ),
-            PortFault::NoHandshake(_) => Cause::suspected(
-                "the port accepts connections",
-                "its certificate or key cannot be read, or it allows no current cipher",
-                "`openssl s_client` connects to it",
-            )
-            .then(advice!(
-                "correct the TLS files and options on {host}; then {}",
-                reload
-            )),
-            PortFault::MissingIssuer(issuer) => Cause::suspected(
-                "its chain ends early",
-                "an intermediate certificate is missing",
-                format!("{issuer} is the root that all clients trust; then name it as `ca_file`"),
-            )
-            .then(advice!(
-                "append the certificate of {issuer} to {file} on each host; then {}",
-                reload
-            )),
-            PortFault::Lapsed(_) => {
-                Cause::proved(SourceKind::Listeners, "its certificate is not valid now").then(
-                    advice!("replace it in {file} on each host; then {}", reload),
-                )
-            }
+            PortFault::NoHandshake(_) => Cause::not_known(advice!("check the TLS files and options on {host}; after a correction, {}", reload)),
+            PortFault::MissingIssuer(issuer) => Fact::ChainEndsEarly { issuer: issuer.clone() }.then(advice!("if that is the root which all clients trust, name it as `ca_file`; otherwise append it to {file} on each host, then {}", reload)),
+            PortFault::Lapsed(_) => Fact::CertificateInvalid.then(advice!("replace it in {file} on each host; then {}", reload)),
         }
     }
 }

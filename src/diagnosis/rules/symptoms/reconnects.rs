@@ -10,8 +10,8 @@ use rmqtop_model::clients::connections::FEW;
 use rmqtop_model::metrics::flow::STEP;
 use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
-    ChangeKind, ConnectionRow, ErrorReason, IntoTree, Model, Moment, Ordered, Route, SampleSeries,
-    SourceKind, Span, SpanState, Subject,
+    ConnectionRow, ErrorReason, IntoTree, Model, Moment, Ordered, Route, SampleSeries, SourceKind,
+    Span, SpanState, Subject,
 };
 use std::time::Duration;
 
@@ -176,7 +176,7 @@ fn by_logs(model: &Model, now: Moment) -> Option<Finding> {
         return None;
     }
     let title = format!(
-        "the clients of {} keep losing their connections",
+        "the clients of {} lost their connections again and again",
         count(users.len(), "user")
     );
     let finding = Finding::new(Rule::F8, Severity::Warning, Subject::Clients, title)
@@ -208,7 +208,7 @@ fn finding(model: &Model, now: Moment) -> Option<Finding> {
         .changes
         .entries()
         .filter(|change| Some(change.at) > listed_at);
-    let has_moved = later.any(|change| matches!(change.kind, ChangeKind::VipMoved(..)));
+    let has_moved = later.any(|change| change.kind.is_vip_handover());
     let shared = shared(&rows).filter(|_| !has_moved).unwrap_or_default();
     let opened = count(bursts.last()?.opened, "connection");
     let (severity, title) = match times.len() {

@@ -21,7 +21,7 @@ pub(crate) const CHECK: Check = define_check! {
         impact: "Something keeps failing; the entry shows what",
         more: "An entry that rmqtop does not know is info after half an hour, and while a member is away or has just started.",
         needs: "The brokers' logs: over SSH, or with `check --broker-log`.",
-        next: "Read the whole entry in the Logs pane, and undo what changed when it began.",
+        next: "Read the whole entry in the Logs pane, and look at what changed when it began.",
         origin: "The brokers' logs, grouped by the shape of their entries.",
     }
     F6 [Late, Symptom] {
@@ -118,13 +118,13 @@ pub(super) fn is_refused_login(error: &ClientError) -> bool {
             .contains("' failed to authenticate")
 }
 
-fn draft(model: &Model, severity: Severity, words: &Shown) -> Finding {
+fn draft(model: &Model, severity: Severity, words: &Shown, times: u64) -> Finding {
     let short = cut(words.as_str(), 160);
     Finding::new(
         Rule::F3,
         severity,
         model.subject(),
-        format!("the brokers keep logging: {short}"),
+        format!("the brokers logged {}: {short}", count(times, "time")),
     )
     .evidence((short != words.as_str()).then(|| words.to_string()))
     .causes([cause(model, words)])
@@ -137,10 +137,7 @@ pub(super) fn cause(model: &Model, words: &Shown) -> Cause {
         } else {
             "the log".to_owned()
         };
-        Cause::not_known(format!(
-            "read the entries around it in {log}, correct what they name, and undo what changed \
-             when it began"
-        ))
+        Cause::not_known(format!("read the entries around it in {log}"))
     })
 }
 
@@ -201,7 +198,7 @@ fn of_error(model: &Model, error: &ClientError, now: Moment) -> Finding {
     } else {
         format!("on {}", and(&error.hosts))
     };
-    draft(model, severity, words)
+    draft(model, severity, words, error.count)
         .evidence([format!(
             "{} in {}, last {} ago, {place}",
             count(error.count, "time"),
@@ -220,7 +217,7 @@ fn of_error(model: &Model, error: &ClientError, now: Moment) -> Finding {
 
 fn of_refusals(model: &Model, ongoing: &Ongoing<'_>, now: Moment) -> Option<Finding> {
     let denial = &ongoing.denial;
-    let finding = draft(model, Severity::Warning, &denial.line)
+    let finding = draft(model, Severity::Warning, &denial.line, denial.count)
         .evidence([denials::evidence(ongoing)])
         .follows(Root::new(denials::rule(&denial.reason)?, model.subject()))
         .in_vhosts(denial.reason.vhost());

@@ -1,10 +1,12 @@
 //! F2: a steady flow has ended.
 
+mod evidence;
 mod wording;
 
-use super::stop_clues;
+use rmqtop_model::QueueFigures;
+
 use crate::causes::cause::Cause;
-use crate::findings::claims::Claim;
+
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
@@ -28,9 +30,12 @@ pub(crate) const CHECK: Check = define_check! {
     F2 [Late, Symptom, General] {
         title: "steady traffic has stopped",
         impact: "Unless a job has ended or was stopped on purpose, its work is not being done",
-        more: "It is a warning if errors or reconnects began at the same time.",
+        more: "It is a warning if its own clients began to fail or to reconnect at the same time.",
         needs: "The management API with statistics.",
         next: "Read the log of the application that has stopped, and restart it if it hangs.",
+        check: "Whether a job has ended; the application's log; an alarm after which publishers did not resume; a shovel \
+            that is stuck, or deleted itself after `src-delete-after`; a delay queue whose first message has a long \
+            `expiration`, which holds back all others.",
         origin: "The brokers' samples of the last ten minutes; for the whole cluster, of the last hour.",
     }
 };
@@ -108,20 +113,6 @@ impl Episode<'_> {
             }
         };
         queues.into_iter().map(of_queue).collect()
-    }
-
-    /// Whether it hits all of this virtual host, and no other. One client's error does not stop the others.
-    pub(super) fn is_only_in(&self, vhost: Option<&VhostName>) -> bool {
-        let hit: BTreeSet<_> = self
-            .stops
-            .iter()
-            .filter_map(|stop| stop.vhost.as_ref())
-            .into_set();
-        hit.into_iter().eq(vhost) && self.stops.iter().any(|stop| stop.queue.is_none())
-    }
-
-    pub(super) fn has(&self, activity: StoppedActivity) -> bool {
-        self.stops.iter().any(|stop| stop.activity == activity)
     }
 
     /// Whether not a byte has come from this virtual host since.
@@ -271,20 +262,29 @@ fn ends_with_run(model: &Model, stop: &Stop, seconds_ago: u64, now: Moment) -> b
 
 /// Whether the totals or the list of queues, which are read more often than the samples, show that it is over.
 fn has_resumed(model: &Model, stop: &Stop, now: Moment) -> bool {
-    let Some(sampled) = model.flow.seen_at() else {
-        return false;
+    let half = Some(stop.silence.rate / 2.0);
+    let figures = model.figures_since_samples(&subject(stop));
+    // Bytes only stand in for the messages that the broker does not count, and a burst of large ones ends like a stop.
+    let counts = |rate: fn(QueueFigures) -> Option<f64>| {
+        let mut own = model
+            .queue_rows(now)
+            .0
+            .iter()
+            .filter(|row| stop.vhost.as_ref().is_none_or(|vhost| row.vhost == *vhost));
+        !stop.silence.is_total && own.any(|row| rate(row.figures()) > Some(0.0))
     };
-    let before = stop.silence.rate;
-    let claim = match stop.activity {
+    match stop.activity {
         StoppedActivity::Publishing if stop.vhost.is_none() => {
-            return model.totals.seen_at() > Some(sampled)
-                && model.figures(now).publish_rate >= Some(before / 2.0);
+            model.totals.seen_at() > model.flow.seen_at() && model.figures(now).publish_rate >= half
         }
-        StoppedActivity::Publishing => Claim::NoInput(before),
-        StoppedActivity::Consuming | StoppedActivity::Arriving => Claim::NoOutput(before),
-        StoppedActivity::Sending | StoppedActivity::Receiving => return false,
-    };
-    claim.is_contradicted(model, &subject(stop), sampled.wall)
+        StoppedActivity::Publishing => figures.is_some_and(|figures| figures.published >= half),
+        // Deliveries alone may be a loop, or a consumer that hoards.
+        StoppedActivity::Consuming | StoppedActivity::Arriving => {
+            figures.is_some_and(|figures| figures.messages == Some(0) && figures.delivered >= half)
+        }
+        StoppedActivity::Sending => counts(|figures| figures.published),
+        StoppedActivity::Receiving => counts(|figures| figures.delivered),
+    }
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
@@ -294,7 +294,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         .filter_map(|episode| {
             let mut finding = finding(model, episode, now)?;
             finding.activity = episode.lead().map(|lead| lead.activity);
-            Some(stop_clues::add(
+            Some(evidence::add(
                 with_desertion(finding, episode, &all),
                 model,
                 episode,
@@ -344,13 +344,8 @@ fn with_desertion(mut finding: Finding, episode: &Episode<'_>, all: &[Episode<'_
     finding
         .impact
         .push("the applications are not doing their work".to_owned());
-    let cause = Cause::suspected(
-        "they went at once",
-        "their way to the brokers was cut: a load balancer, its address, or the network",
-        "they were all stopped on purpose",
-    );
-    finding.causes = vec![cause.then(
-        "connect to the address and port that the applications use, and look at what serves it",
+    finding.causes = vec![Cause::not_known(
+        "unless they were all stopped on purpose, connect to the address and port that they use, and look at what serves it",
     )];
     finding
 }

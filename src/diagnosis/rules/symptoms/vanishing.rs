@@ -17,6 +17,7 @@ use rmqtop_model::{
     Deficit, MessageExit, Model, Moment, QueueFlow, QueueName, Shown, SourceKind, Subject,
 };
 use rmqtop_runbooks::{Advice, Runbook, advice};
+use std::time::Duration;
 
 pub(crate) const CHECK: Check = define_check! {
     look: check,
@@ -40,6 +41,8 @@ enum Fate {
     /// They lead back into this queue, and the broker drops what has expired there before.
     Cycle,
     Caught(Vec<QueueName>),
+    /// They wait in these queues, and come back.
+    Retried(Vec<QueueName>),
     /// The routes of the dead-letter exchange are not known.
     DeadLettered,
 }
@@ -103,6 +106,14 @@ impl<'a> Loss<'a> {
                     {
                         Fate::Cycle
                     }
+                    Some(queues)
+                        if !queues.is_empty()
+                            && queues
+                                .iter()
+                                .all(|(name, _)| leads_back(model, queue, name, now)) =>
+                    {
+                        Fate::Retried(queues.into_iter().map(|(name, _)| name).collect())
+                    }
                     Some(queues) if !queues.is_empty() => {
                         Fate::Caught(queues.into_iter().map(|(name, _)| name).collect())
                     }
@@ -144,23 +155,19 @@ impl<'a> Loss<'a> {
             (Fate::Unrouted | Fate::Cycle, _) | (Fate::Dropped, MessageExit::DeliveryLimit(_)) => {
                 Some(Severity::Critical)
             }
-            (Fate::Caught(_) | Fate::DeadLettered, _) => {
+            (Fate::Caught(_) | Fate::Retried(_) | Fate::DeadLettered, _) => {
                 (is_total || (is_new && missing > finished * 2)).then_some(Severity::Warning)
             }
             (Fate::Dropped, MessageExit::Rejected) if is_total || is_new => {
                 Some(Severity::Critical)
             }
-            (Fate::Dropped, MessageExit::Rejected) => Some(if missing >= finished {
-                Severity::Warning
-            } else {
-                Severity::Info
-            }),
+            (Fate::Dropped, MessageExit::Rejected) => Some(Severity::Warning),
             (Fate::Dropped, _) if !has_takers => is_new.then_some(Severity::Warning),
             (Fate::Dropped, _) if finished == 0 || (is_new && !is_latest_only) => {
                 Some(Severity::Critical)
             }
             (Fate::Dropped, _) => {
-                (self.queue.is_persistent && !is_latest_only).then_some(Severity::Info)
+                (self.queue.is_persistent && !is_latest_only).then_some(Severity::Warning)
             }
         }
     }
@@ -202,6 +209,9 @@ impl<'a> Loss<'a> {
                 "its dead letters lead back into it, so the broker drops them as a cycle".to_owned()
             }
             Fate::Caught(queues) => format!("they are dead-lettered to {}", some(queues)),
+            Fate::Retried(queues) => {
+                format!("they wait in {}, and come back; none is lost", some(queues))
+            }
             Fate::DeadLettered => format!(
                 "they go to the dead-letter exchange {exchange}, whose routes are not known"
             ),
@@ -256,6 +266,9 @@ impl<'a> Loss<'a> {
         } else {
             "a dead-letter queue would keep them".into()
         };
+        if matches!(self.fate, Fate::Retried(_)) {
+            return NextStep::from(format!("read in the log of {who} why it fails on them, and make it give a message up after a few rounds")).into();
+        }
         let step = match self.deficit.exit {
             MessageExit::DeliveryLimit(_) | MessageExit::Rejected => advice!(
                 "stop {who}, so that the messages wait; start it when it is repaired or rolled \
@@ -331,10 +344,11 @@ impl<'a> Loss<'a> {
 
     fn finding(&self, model: &Model) -> Option<Finding> {
         let Self { queue, deficit, .. } = self;
-        let verb = if matches!(self.fate, Fate::Dropped | Fate::Unrouted | Fate::Cycle) {
-            "loses"
-        } else {
-            "dead-letters"
+        let is_loss = matches!(self.fate, Fate::Dropped | Fate::Unrouted | Fate::Cycle);
+        let verb = match self.fate {
+            Fate::Retried(_) => "retries",
+            Fate::Caught(_) | Fate::DeadLettered => "dead-letters",
+            Fate::Dropped | Fate::Unrouted | Fate::Cycle => "loses",
         };
         let title = format!(
             "{} {verb} messages at {}: {}",
@@ -343,7 +357,7 @@ impl<'a> Loss<'a> {
             self.exit()
         );
         let balance = format!(
-            "in the last {}: {} gone, {} consumed, {} redelivered; it has gone on for about {} or more",
+            "in the last {}: {} left unconsumed, {} consumed, {} redelivered; it has gone on for about {} or more",
             seconds(deficit.span),
             deficit.missing,
             deficit.finished,
@@ -353,8 +367,16 @@ impl<'a> Loss<'a> {
         let is_delay = matches!(self.fate, Fate::Unrouted | Fate::Cycle)
             && !self.is_by_consumers()
             && !queue.was_consumed;
+        let mut finding = Finding::new(Rule::F1, self.severity()?, queue.subject(), title);
+        finding.is_loss = is_loss;
+        if !is_loss {
+            finding.impact.push(self.destination());
+        }
+        if let Some(read_at) = model.flow.seen_at().filter(|_| deficit.is_new) {
+            finding = finding.began(read_at.earlier(Duration::from_secs(deficit.since)));
+        }
         Some(
-            Finding::new(Rule::F1, self.severity()?, queue.subject(), title)
+            finding
                 .evidence([self.destination(), balance])
                 .evidence(clients::whereabouts(model, queue.clients()))
                 .causes(self.rerouting(model).map(NextStep::Manual))
@@ -367,4 +389,18 @@ impl<'a> Loss<'a> {
                 ),
         )
     }
+}
+
+/// Whether the messages in `target` expire into `queue` again.
+fn leads_back(model: &Model, queue: &QueueFlow, target: &QueueName, now: Moment) -> bool {
+    let mut sampled = model.sampled_queues(now).iter();
+    let Some(route) = sampled
+        .find(|other| other.vhost == queue.vhost && other.name == *target)
+        .and_then(|other| other.settings().dead_letter)
+    else {
+        return false;
+    };
+    let reached = topology::dead_letter_queues(model, (&queue.vhost, target), &route, now)
+        .unwrap_or_default();
+    reached.iter().any(|(name, _)| *name == queue.name)
 }

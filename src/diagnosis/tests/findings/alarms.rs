@@ -118,5 +118,9 @@ fn unacknowledged_messages_explain_only_a_disk_that_has_filled_up(
     page.rows[0].count(figures);
     scene.sees(0, Payload::Queues(page));
     let causes = found(&scene).remove(0).causes.join("\n");
-    assert_eq!(causes.contains("segment files"), is_named, "{causes}");
+    assert_eq!(
+        causes.contains("unacknowledged in orders"),
+        is_named,
+        "{causes}"
+    );
 }

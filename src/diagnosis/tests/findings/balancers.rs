@@ -162,8 +162,7 @@ fn empty_backend_gets_only_the_causes_that_apply(
     assert_eq!(says, causes.is_empty());
 }
 
-const CUT_OFF: &str = "rabbit-node1 cannot reach running brokers that rabbit-node2 reaches: \
-                       check its network, a firewall, and the addresses in its haproxy.cfg";
+const CUT_OFF: &str = "rabbit-node1 cannot reach running brokers that rabbit-node2 reaches";
 
 #[test]
 fn no_member_runs_is_the_cause_only_if_all_are_down() {
@@ -370,8 +369,8 @@ fn haproxy_down_is_equally_severe_with_and_without_ssh() {
 }
 
 #[rstest]
-#[case(UnitState::Inactive, "HAProxy is down on rabbit-node2", &["the service was stopped"], true)]
-#[case(UnitState::Failed, "HAProxy is down on rabbit-node2", &["the service failed", "next: `journalctl -u haproxy` on rabbit-node2 says why"], true)]
+#[case(UnitState::Inactive, "HAProxy is down on rabbit-node2", &["its service was stopped"], true)]
+#[case(UnitState::Failed, "HAProxy is down on rabbit-node2", &["its service failed", "next: `journalctl -u haproxy` on rabbit-node2 says why"], true)]
 #[case(UnitState::Activating, "HAProxy on rabbit-node2 is starting and accepts no clients yet", &[], false)]
 fn starting_service_is_not_reported_as_stopped(
     #[case] unit: UnitState,

@@ -68,7 +68,7 @@ fn changed_limit_is_reported_as_the_cause_of_its_alarm() {
     }
     assert_eq!(
         found(&cluster)[0].causes,
-        ["its watermark is 25.0 MB, but 10.0 GB on the other members: somebody changed it"]
+        ["its watermark is 25.0 MB, but 10.0 GB on the other members"]
     );
 }
 

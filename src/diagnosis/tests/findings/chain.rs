@@ -5,8 +5,7 @@ use super::*;
 use crate::pair;
 use rstest::rstest;
 
-const STORY: &str = "HAProxy exited on rabbit-node2, and keepalived stopped 6.0 s later: probably \
-    its check script stopped it; start HAProxy first, then keepalived";
+const STORY: &str = "HAProxy exited on rabbit-node2, and keepalived stopped 6.0 s later";
 
 /// On the standby, HAProxy failed 100 s after boot, and keepalived stopped at this time.
 fn both_down(stopped_ms: Option<u64>, checks: usize) -> Scene {

@@ -81,13 +81,13 @@ fn findings_after(log: &str, words: &str) -> Vec<FindingReport> {
 #[case(
     "x-message-ttl",
     "A1",
-    "billing (user app) declares the queue orders",
+    "billing (user app) declared the queue orders",
     "without x-message-ttl, or roll"
 )]
 #[case(
     "arg 'type'",
     "A1",
-    "with type = fanout, but it exists with type = topic",
+    "with type = fanout, but it existed with type = topic",
     "with type = topic"
 )]
 #[case(
@@ -99,38 +99,38 @@ fn findings_after(log: &str, words: &str) -> Vec<FindingReport> {
 #[case(
     "no queue 'mails'",
     "A2",
-    "mailer (user app) consumes from the queue mails",
+    "mailer (user app) consumed from the queue mails",
     "declare the queue mails"
 )]
 #[case(
     "no exchange",
     "A2",
-    "checkout (user app) publishes to the exchange events",
+    "checkout (user app) published to the exchange events",
     "declare the exchange"
 )]
 #[case(
     "resource_locked",
     "A2",
-    "second (user app) cannot use the queue private",
+    "second (user app) could not use the queue private",
     "its own queue name"
 )]
 #[case(
     "missed heartbeats",
     "A3",
-    "resizer (user app) keeps being cut off",
+    "resizer (user app) was cut off",
     "another thread"
 )]
-#[case("unknown delivery tag", "A4", "acker (user app) acknowledges", "once")]
+#[case("unknown delivery tag", "A4", "acker (user app) acknowledged", "once")]
 #[case(
     "message size",
     "A5",
-    "uploader (user app) publishes a message of 17.8 MB",
+    "uploader (user app) published a message of 17.8 MB",
     "max_message_size = 33554432"
 )]
 #[case(
     "user_id property",
     "A5",
-    "faker (user app) publishes",
+    "faker (user app) published",
     "user_id property"
 )]
 fn a_real_error_is_named_with_its_remedy(
@@ -247,7 +247,7 @@ fn a_healthy_habit_is_no_warning(#[case] name: &str, #[case] why: &str) {
 #[case(
     "internal_error: \"Feature `transient_nonexcl_queues` is deprecated.\"",
     "A1",
-    "uses transient_nonexcl_queues"
+    "used transient_nonexcl_queues"
 )]
 fn any_reason_is_quoted_safely(#[case] why: &str, #[case] id: &str, #[case] title: &str) {
     let why = format!("operation basic.consume caused a channel exception {why}");

@@ -4,7 +4,7 @@ use super::*;
 use crate::servers;
 use rmqtop_diagnosis::findings::needs::due;
 use rmqtop_diagnosis::what_if::{named, what_if};
-use rmqtop_diagnosis::{Change, Differences, Effect};
+use rmqtop_diagnosis::{Effect, OpenFindings};
 use rmqtop_model::{Accepted, ConnectionPage, ConnectionRow, Ends, Thresholds};
 use rstest::rstest;
 use std::time::Duration;
@@ -264,9 +264,9 @@ fn a_bypass_is_cleared_only_by_a_list_without_it(
     #[case] is_listed: bool,
     #[case] end: &str,
 ) {
-    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let (mut scene, mut open) = (healthy(), OpenFindings::default());
     lists(&mut scene, vec![from("192.168.0.77:40000", "cron")], 1);
-    differences.look(
+    open.look(
         &scene.model,
         &rmqtop_diagnosis::findings::all(&scene.model, scene.now),
         scene.now,
@@ -275,12 +275,12 @@ fn a_bypass_is_cleared_only_by_a_list_without_it(
     if is_listed {
         lists(&mut scene, Vec::new(), 0);
     }
-    let changes = differences.look(
+    let changes = open.look(
         &scene.model,
         &rmqtop_diagnosis::findings::all(&scene.model, scene.now),
         scene.now,
     );
-    let words: Vec<String> = changes.iter().map(Change::words).collect();
+    let words: Vec<String> = changes.iter().map(ToString::to_string).collect();
     let expected = format!("{end}: 1 client is bypassing the load balancers");
     assert!(words.contains(&expected), "{words:#?}");
 }

@@ -78,8 +78,8 @@ pub(crate) fn ids(findings: &[FindingReport]) -> Vec<&str> {
 #[case::requeues_for_long(&[(30, WELL), (900, LOOP)], "Q5", "a redelivery loop")]
 #[case::crashes(&[(30, WELL), (40, CRASH)], "Q5", "a redelivery loop")]
 #[case::others_get_past(&[(30, WELL), (40, SPIN)], "Q5", "a redelivery loop")]
-#[case::cut_off(&[(30, WELL), (10, RETURNED), (30, HUNG), (10, RETURNED), (30, HUNG), (10, RETURNED)], "Q5", "missed heartbeats")]
-#[case::cut_off_rarely(&[(30, WELL), (110, HUNG), (10, RETURNED), (110, HUNG), (10, RETURNED), (20, HUNG)], "Q5", "idle timeout")]
+#[case::cut_off(&[(30, WELL), (10, RETURNED), (30, HUNG), (10, RETURNED), (30, HUNG), (10, RETURNED)], "Q5", "comes back to the consumer billing (user shop) about every 40s")]
+#[case::cut_off_rarely(&[(30, WELL), (110, HUNG), (10, RETURNED), (110, HUNG), (10, RETURNED), (20, HUNG)], "Q5", "about every 2m")]
 #[case::rework(&[(370, Phase { redelivered: 30, ..SLOW })], "Q12", "repeats its work")]
 #[case::slow_after_a_repair(&[(200, Phase { published: 200, finished: 0, redelivered: 1, ..SLOW }), (40, Phase { finished: 0, ..SLOW }), (10, ONE_JOB), (40, HUNG), (10, ONE_JOB), (40, HUNG), (10, ONE_JOB), (30, HUNG), (10, ONE_JOB)], "Q12", "slower than its publishers")]
 #[case::slow(&[(370, SLOW)], "Q12", "5.00/s arrive, and 2.00/s are finished; next: run at least 3 consumers")]
@@ -154,16 +154,19 @@ fn unroutable_messages_warn_until_a_steady_loss_ends(
 ) {
     let published: Vec<u64> = (0..7).map(|step| step * 5).collect();
     let mut scene = healthy();
-    scene.sees(0, flow(&json!({
-        "totals": {
-            "ready": [], "unacknowledged": [], "published": published, "delivered": [], "acknowledged": [],
-            "dropped": dropped, "returned": [], "opened": [],
-        },
-        "exchanges": [{
-            "vhost": "/", "name": "orders", "incoming": published, "routed": 30 - dropped[6],
-            "keys": ["order.new"], "publishers": [{ "application": "shop", "user": "web" }],
-        }],
-    })));
+    scene.sees(
+        0,
+        flow(&json!({
+            "totals": {
+                "ready": [], "unacknowledged": [], "published": published, "delivered": [], "acknowledged": [],
+                "dropped": dropped, "returned": [], "opened": [],
+            },
+            "exchanges": [{
+                "vhost": "/", "name": "orders", "incoming": published, "routed": 30 - dropped[6],
+                "keys": ["order.new"], "publishers": [{ "application": "shop", "user": "web" }],
+            }],
+        })),
+    );
     let found = found(&scene);
     assert_eq!(found[0].severity.to_string(), severity, "{found:#?}");
     let evidence = found[0].evidence.join("\n");
@@ -178,13 +181,16 @@ fn unroutable_messages_warn_until_a_steady_loss_ends(
 #[case::goes_on(&[0, 5, 10, 15, 20, 25, 30], "warning")]
 fn a_new_loss_waits_for_its_exchange(#[case] dropped: &[u64], #[case] severity: &str) {
     let mut scene = healthy();
-    scene.sees(0, flow(&json!({
-        "totals": {
-            "ready": [], "unacknowledged": [], "published": dropped, "delivered": [], "acknowledged": [],
-            "dropped": dropped, "returned": [], "opened": [],
-        },
-        "unrouted": { "calls": { "messages": dropped, "has_direct_replies": false } },
-    })));
+    scene.sees(
+        0,
+        flow(&json!({
+            "totals": {
+                "ready": [], "unacknowledged": [], "published": dropped, "delivered": [], "acknowledged": [],
+                "dropped": dropped, "returned": [], "opened": [],
+            },
+            "unrouted": { "calls": { "messages": dropped, "has_direct_replies": false } },
+        })),
+    );
     let found = found(&scene);
     assert_eq!(ids(&found), ["Q11"]);
     assert_eq!(found[0].severity.to_string(), severity);

@@ -4,7 +4,7 @@ use crate::client_errors::{NOW, having_read, stamp};
 use crate::symptoms::{sees, verdict};
 use crate::{VERSION, found, healthy};
 use rmqtop_diagnosis::findings::{self, review};
-use rmqtop_diagnosis::{Change, Differences, Seen};
+use rmqtop_diagnosis::{OpenFindings, Seen};
 use rmqtop_model::{MessageTotals, Payload, QueueFigures, QueueType};
 use rmqtop_testkit::cluster::Cluster;
 use rmqtop_testkit::samples::flow;
@@ -106,17 +106,26 @@ fn newer_totals_end_a_stop_of_the_cluster(#[case] rate: f64, #[case] expected: &
 }
 
 #[test]
-fn an_alarm_that_is_over_does_not_explain_consumers_that_stopped() {
+fn an_alarm_that_is_over_is_quoted_and_not_blamed() {
     let log = format!(
         "{} [warning] <0.1.0> disk resource limit alarm set on node 'rabbit@rabbit-node1'.\n",
         stamp(205)
     );
-    for (activity, is_blamed) in [("publishing", true), ("consuming", false)] {
+    for activity in ["publishing", "consuming"] {
         let mut stop = stop("orders", 200);
         stop["activity"] = activity.into();
         let found = sees(having_read(&log, NOW), &json!({ "stops": [stop] }));
-        let causes = found[0].causes.join("\n");
-        assert_eq!(causes.contains("an alarm began"), is_blamed, "{causes}");
+        assert!(
+            found[0].causes[0].starts_with("cause not known"),
+            "{found:#?}"
+        );
+        assert!(
+            found[0]
+                .evidence
+                .iter()
+                .any(|line| line.contains("alarm set")),
+            "{found:#?}"
+        );
     }
 }
 
@@ -140,16 +149,16 @@ fn a_split_that_was_seen_to_begin_explains_no_earlier_stop(
 
 #[test]
 fn a_stop_that_cannot_be_judged_is_not_called_cleared() {
-    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let (mut scene, mut open) = (healthy(), OpenFindings::default());
     scene.sees(0, flow(&json!({ "stops": [stop("orders", 200)] })));
     let mut lines = Vec::new();
     for _ in 0..3 {
-        let changes = differences.look(
+        let changes = open.look(
             &scene.model,
             &findings::all(&scene.model, scene.now),
             scene.now,
         );
-        lines.extend(changes.iter().map(Change::words));
+        lines.extend(changes.iter().map(ToString::to_string));
         scene.passes(SECOND * 5);
         for (by, cut) in [(0, vec![2]), (1, vec![2]), (2, vec![0, 1])] {
             scene.sees(by, Payload::Management(view(by, VERSION, &cut)));
@@ -163,11 +172,11 @@ fn a_stop_that_cannot_be_judged_is_not_called_cleared() {
 #[case::it_has_resumed(5.0, "cleared")]
 #[case::it_has_left_the_samples(0.0, "no longer known")]
 fn a_stop_is_cleared_only_by_traffic(#[case] rate: f64, #[case] end: &str) {
-    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let (mut scene, mut open) = (healthy(), OpenFindings::default());
     let channel = json!({ "vhost": "/", "client": { "connection": "a->b" }, "uncommitted": 90, "unconfirmed": 0, "seconds": 200 });
     let report = json!({ "stops": [stop("orders", 200)], "idle_channels": [channel] });
     scene.sees(0, flow(&report));
-    differences.look(
+    open.look(
         &scene.model,
         &findings::all(&scene.model, scene.now),
         scene.now,
@@ -181,12 +190,12 @@ fn a_stop_is_cleared_only_by_traffic(#[case] rate: f64, #[case] end: &str) {
     });
     scene.passes(SECOND).sees(0, Payload::Queues(page));
     scene.sees(0, flow(&json!({})));
-    let changes = differences.look(
+    let changes = open.look(
         &scene.model,
         &findings::all(&scene.model, scene.now),
         scene.now,
     );
-    let lines: Vec<String> = changes.iter().map(Change::words).collect();
+    let lines: Vec<String> = changes.iter().map(ToString::to_string).collect();
     let expected = format!("{end}: publishing to orders");
     assert!(
         lines.iter().any(|line| line.starts_with(&expected)),

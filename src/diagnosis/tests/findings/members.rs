@@ -41,7 +41,7 @@ fn a_disabled_management_plugin_does_not_mean_that_the_app_is_stopped(#[case] ha
             .title
             .contains("nothing listens on the management port of rabbit-node1")
     );
-    assert!(first.causes[0].contains("rabbitmq_management"));
+    assert!(first.causes[0].starts_with("cause not known"), "{first:#?}");
 }
 
 #[test]

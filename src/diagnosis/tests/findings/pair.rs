@@ -51,6 +51,7 @@ impl Pair {
         let report = |host| VrrpReport {
             daemon: Daemon::Active,
             changed: None,
+            reloaded: None,
             links: [(Shown::new("eth0"), InterfaceState::Up)].into(),
             config: Ok(VrrpConfig {
                 instances: vec![instance(host)],

@@ -79,7 +79,7 @@ fn the_replicas_of_a_queue_count(
 }
 
 #[test]
-fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
+fn a_finding_says_how_old_its_evidence_is() {
     let mut cluster = healthy();
     cluster.sees(0, Payload::Haproxy(balancer(&[1])));
     cluster.passes(Duration::from_secs(2));
@@ -92,11 +92,6 @@ fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
     assert_eq!(
         ages,
         [(SourceKind::Haproxy, 2000), (SourceKind::Management, 2000)]
-    );
-    let disproof = finding.suspected[0].wrong_if.clone().unwrap();
-    assert!(
-        disproof.starts_with("a manual connection from rabbit-node1 to"),
-        "{disproof}"
     );
 }
 

@@ -317,8 +317,7 @@ fn two_servers_of_one_member_are_reported_separately() {
     "L4CON",
     "Connection refused",
     Some(5672),
-    "192.168.0.14:5672 refuses connections from rabbit-node1, but not from rabbit-node2: a firewall \
-    rejects them, or haproxy.cfg on rabbit-node1 names another host or port"
+    "192.168.0.14:5672 refuses connections from rabbit-node1, but not from rabbit-node2"
 )]
 #[case(
     "L4CON",
@@ -330,8 +329,7 @@ fn two_servers_of_one_member_are_reported_separately() {
     "L4CON",
     "Connection refused",
     None,
-    "192.168.0.14:5672 refuses connections from rabbit-node1, but not from rabbit-node2: a firewall \
-    rejects them, or haproxy.cfg on rabbit-node1 names another host or port"
+    "192.168.0.14:5672 refuses connections from rabbit-node1, but not from rabbit-node2"
 )]
 #[case(
     "L4CON",
@@ -339,12 +337,7 @@ fn two_servers_of_one_member_are_reported_separately() {
     None,
     "rabbit-node1 has no route to 192.168.0.14:5672"
 )]
-#[case(
-    "L4TOUT",
-    "",
-    None,
-    "192.168.0.14:5672 does not answer rabbit-node1: the network path is cut, or a firewall drops the packets"
-)]
+#[case("L4TOUT", "", None, "192.168.0.14:5672 does not answer rabbit-node1")]
 #[case(
     "L6RSP",
     "handshake failure",

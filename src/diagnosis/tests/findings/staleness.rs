@@ -1,7 +1,8 @@
 //! What is said about a finding whose evidence is slow, old or out of sight.
 
 use crate::{VERSION, healthy};
-use rmqtop_diagnosis::{Change, Differences, findings};
+use rmqtop_diagnosis::FindingChange;
+use rmqtop_diagnosis::{OpenFindings, findings};
 use rmqtop_model::{Observation, Payload, QueueType, SourceId, SourceKind};
 use rmqtop_testkit::cluster::{Cluster, Life, host};
 use rmqtop_testkit::samples::{HUNG, Past, WELL, flow};
@@ -35,16 +36,16 @@ fn a_missing_replica_is_cleared_only_once_it_exists(
     #[case] is_listed: bool,
     #[case] end: &str,
 ) {
-    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let (mut scene, mut open) = (healthy(), OpenFindings::default());
     answers_after(&mut scene, 30, queues(&[0, 1]));
     let mut lines = Vec::new();
     for _ in 0..60 {
-        let changes = differences.look(
+        let changes = open.look(
             &scene.model,
             &findings::all(&scene.model, scene.now),
             scene.now,
         );
-        lines.extend(changes.iter().map(Change::words));
+        lines.extend(changes.iter().map(ToString::to_string));
         scene.passes(Duration::from_secs(5));
         for by in (0..3).filter(|by| !stopped.contains(by)) {
             scene.sees(by, Payload::Management(view(by, VERSION, stopped)));
@@ -84,7 +85,7 @@ fn a_queue_is_cleared_only_if_it_got_better(
     #[case] then_down: &[usize],
     #[case] end: &str,
 ) {
-    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let (mut scene, mut open) = (healthy(), OpenFindings::default());
     let mut changes = Vec::new();
     for down in [first_down, then_down] {
         let well = Cluster::healthy().with_queue("orders", QueueType::Quorum, replicas);
@@ -92,14 +93,14 @@ fn a_queue_is_cleared_only_if_it_got_better(
         let cluster = down.iter().fold(well, stop);
         scene.passes(Duration::from_secs(1));
         scene.sees(0, Payload::Queues(cluster.queue_page()));
-        changes = differences.look(
+        changes = open.look(
             &scene.model,
             &findings::all(&scene.model, scene.now),
             scene.now,
         );
     }
-    changes.retain(|change| matches!(change, Change::FindingClosed { .. }));
-    let lines: Vec<String> = changes.iter().map(Change::words).collect();
+    changes.retain(|change| matches!(change, FindingChange::Closed { .. }));
+    let lines: Vec<String> = changes.iter().map(ToString::to_string).collect();
     assert!(
         matches!(&lines[..], [line] if line.starts_with(end)),
         "{lines:?}"
@@ -108,9 +109,9 @@ fn a_queue_is_cleared_only_if_it_got_better(
 
 #[test]
 fn a_missing_replica_is_not_cleared_when_the_list_shows_a_stop_first() {
-    let (mut scene, mut differences) = (healthy(), Differences::default());
+    let (mut scene, mut open) = (healthy(), OpenFindings::default());
     scene.sees(0, queues(&[0, 1]));
-    differences.look(
+    open.look(
         &scene.model,
         &findings::all(&scene.model, scene.now),
         scene.now,
@@ -120,12 +121,12 @@ fn a_missing_replica_is_not_cleared_when_the_list_shows_a_stop_first() {
         .with_life(1, Life::Down);
     scene.passes(Duration::from_secs(1));
     scene.sees(0, Payload::Queues(stopped.queue_page()));
-    let changes = differences.look(
+    let changes = open.look(
         &scene.model,
         &findings::all(&scene.model, scene.now),
         scene.now,
     );
-    let lines: Vec<String> = changes.iter().map(Change::words).collect();
+    let lines: Vec<String> = changes.iter().map(ToString::to_string).collect();
     assert!(
         lines.contains(&format!("no longer known: {TITLE}")),
         "{lines:?}"

@@ -71,7 +71,7 @@ fn the(id: &str, scene: &Scene) -> FindingReport {
 #[case::no_log_on_a_full_disk(&["space 900000 4096 0 9 DATA"], "no inodes left", "--inodes")]
 #[case(&["said ERROR: epmd error for host rabbit-node3: nxdomain"], "cannot resolve rabbit-node3", "/etc/hosts")]
 #[case(&["said {error,emfile}", "descriptors 40"], "its service's limit is 40", "LimitNOFILE")]
-#[case::suspected(&["said {error,never_seen}", "space 100 4096 9 9 DATA"], "is full", "free space")]
+#[case::a_full_disk_outranks_an_unknown_error(&["said {error,never_seen}", "space 100 4096 9 9 DATA"], "is full", "free space")]
 #[case(&["masked"], "masked", "`systemctl unmask rabbitmq-server`")]
 #[case(&["said {not_a_dets_file,\"DATA/msg_stores/vhosts/A/recovery.dets\"}"], "recovery.dets is damaged", "recovery.dets.damaged")]
 #[case(&["said WAL in coordination: record failed CRC check"], "coordination are damaged", "/coordination")]

@@ -104,7 +104,10 @@ fn a_drained_member_is_a_warning_even_if_nobody_confirms_it() {
     both(&mut cluster, &report);
     let root = only(&cluster);
     assert_eq!((root.id.as_str(), root.severity), ("D1", Severity::Warning));
-    assert!(root.causes[0].contains("the node is drained"), "{root:#?}");
+    assert!(
+        root.causes[0].contains("its management port does too"),
+        "{root:#?}"
+    );
 }
 
 #[test]
@@ -170,7 +173,7 @@ fn without_ssh_a_stopped_cluster_is_not_blamed_on_the_load_balancers() {
     let first = found(&cluster).remove(0);
     assert_eq!(first.severity, Severity::Critical);
     assert!(
-        first.causes[0].contains("RabbitMQ is probably stopped"),
+        first.causes[0].contains("refuse connections on their management ports"),
         "{first:#?}"
     );
 }

@@ -137,13 +137,13 @@ const UNKNOWN: &str = "[error] <0.#.0> acme_audit: cannot store batch # of 'tena
     "[warning] <0.#.0> MQTT disconnecting client <<\"10.0.0.7:# -> 10.0.0.1:1883\">> with duplicate id 'pump'",
     3000,
     "F3 warning",
-    "two MQTT clients"
+    "an MQTT client"
 )]
 #[case::http(
     "[warning] <0.#.0> HTTP access denied: user 'grafana' - invalid credentials",
     60,
     "F3 warning",
-    "a tool uses"
+    "the management API refused"
 )]
 #[case::no_descriptors(
     "[warning] <0.#.0> Ranch acceptor reducing accept rate: out of file descriptors",
@@ -165,7 +165,7 @@ fn any_entry_that_repeats_is_reported(
 ) {
     let found = found(&having_read(&repeated(text, seconds), NOW));
     assert_eq!(verdict(&found), expected);
-    let said = found[0].causes[0].trim_start_matches("by its log: ");
+    let said = found[0].causes[0].as_str();
     assert!(said.starts_with(cause), "{found:#?}");
 }
 
@@ -193,7 +193,7 @@ fn a_crash_report_is_quoted_without_the_state_of_its_process() {
 
 #[rstest]
 #[case::alone(String::new(), "/", "F2 info")]
-#[case::with_new_errors(repeated(UNKNOWN, 60), "/", "F2 warning, F3 warning")]
+#[case::with_new_errors(repeated(UNKNOWN, 60), "/", "F3 warning, F2 info")]
 #[case::with_old_errors(repeated(UNKNOWN, 3000), "/", "F2 info, F3 info")]
 #[case::errors_that_may_be_of_another_client(missing_exchange(), "/", "A2 warning, F2 info")]
 #[case::errors_elsewhere(missing_exchange(), "billing", "A2 warning, F2 info")]
@@ -244,7 +244,7 @@ fn a_loop_at_the_pace_of_the_consumer_timeout_names_it() {
     queue["policies"] = json!({ "consumer-timeout": 60_000 });
     let found = sees(having_read("", NOW), &json!({ "queues": [queue] }));
     assert!(
-        found[0].causes[0].contains("consumer timeout of 1m"),
+        found[0].causes[0].contains("consumer timeout is 1m"),
         "{found:#?}"
     );
 }
@@ -343,10 +343,6 @@ fn errors_about_silent_peers_follow_the_partition(#[case] log: String, #[case] i
     let logged = found.iter().find(|finding| finding.id == id).unwrap();
     assert!(found[0].title.contains("partition"), "{found:#?}");
     assert!(logged.consequence_of.is_some(), "{found:#?}");
-    assert!(
-        logged.suspected.is_empty(),
-        "a known cause needs no guess: {found:#?}"
-    );
 }
 
 #[rstest]

@@ -99,11 +99,7 @@ fn drain_third(cluster: &mut Scene) {
     "S11",
     "on purpose, `rmqtop run connection-limit none --user=app`"
 )]
-#[case(
-    r#"not_allowed: "number of channels opened for user 'app' has reached the maximum allowed user limit of (8)""#,
-    "S11",
-    r#"set_user_limits app '{"max-channels":16}'"#
-)]
+#[case(r#"not_allowed: "number of channels opened for user 'app' has reached the maximum allowed user limit of (8)""#, "S11", r#"set_user_limits app '{"max-channels":16}'"#)]
 #[case(
     "TLS server: In state certify at ssl_handshake.erl:2098 generated SERVER ALERT: Fatal - Certificate Expired",
     "S16",
@@ -318,7 +314,7 @@ fn connections_that_wait_for_work_are_no_leak(#[case] consuming: u32, #[case] le
     let found = found(&scene);
     let limit = found.iter().find(|finding| finding.id == "S11").unwrap();
     assert_eq!(
-        limit.causes.join("").contains("it leaks"),
+        limit.causes.join("").contains("are idle"),
         leaks,
         "{limit:#?}"
     );

@@ -1,8 +1,10 @@
 //! What `watch` reports about findings that open, close and change.
 
 use crate::healthy;
+use rmqtop_cli::WatchEvent;
 use rmqtop_cli::Watcher;
-use rmqtop_diagnosis::{Change, Severity};
+use rmqtop_diagnosis::{FindingChange, Severity};
+use rmqtop_model::ChangeKind;
 use rmqtop_model::{FailureKind, Observation, Payload, SourceId, SourceKind, UnitState};
 use rmqtop_testkit::cluster::host;
 use rmqtop_testkit::scene::{Vip, addresses, services};
@@ -28,7 +30,8 @@ fn a_finding_that_becomes_more_severe_does_not_end() {
     let changes = watcher.fold(addresses(1, Vip::Held), cluster.now);
     let mut goes_on = None;
     for change in &changes {
-        if let Change::FindingClosed { finding, now, .. } = &change.what
+        if let WatchEvent::Finding(event) = &change.what
+            && let FindingChange::Closed { finding, now, .. } = &**event
             && finding.id == "H1"
         {
             goes_on = Some(now);
@@ -42,11 +45,12 @@ fn unconfigured_sources_are_not_reported_as_changes() {
     let mut cluster = healthy();
     let mut news = |kind| {
         cluster.fails(2, SourceKind::Machine, kind);
-        let mut watcher = Watcher::new(cluster.model.clone());
-        let changes = watcher.changes(cluster.now);
+        let mut model = cluster.model.clone();
+        model.changes = rmqtop_model::ChangeLog::default();
+        let changes = Watcher::new(model).changes(cluster.now);
         changes
             .iter()
-            .any(|change| matches!(change.what, Change::Source { .. }))
+            .any(|change| matches!(change.what, WatchEvent::Cluster(ChangeKind::Source { .. })))
     };
     assert!(!news(FailureKind::NotConfigured));
     assert!(news(FailureKind::Login));

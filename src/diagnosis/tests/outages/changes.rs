@@ -1,12 +1,16 @@
-//! Writes down each change of the findings in a recording, and the incidents of its history.
+//! Writes down what a recording logs as changed, each change of its findings, and the incidents of its history.
 
 use crate::replay::Frame;
+use rmqtop_model::Change;
+use rmqtop_model::ChangeKind;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
 #[derive(Default)]
 pub(crate) struct Changes {
     open: BTreeSet<String>,
+    /// The changes of the model that were written down.
+    logged: Vec<Change>,
     pub(crate) text: String,
 }
 
@@ -28,6 +32,25 @@ impl Changes {
             }
         };
         let time = now.wall.strftime("%T");
+        for change in app
+            .model
+            .changes
+            .entries()
+            .rev()
+            .take(40)
+            .collect::<Vec<_>>()
+            .into_iter()
+            .rev()
+        {
+            let is_state = matches!(
+                change.kind,
+                ChangeKind::Server { .. } | ChangeKind::Vip { .. }
+            );
+            if !is_state && !self.logged.contains(change) {
+                writeln!(self.text, "{time} ~ {}", change.kind).unwrap();
+                self.logged.push(change.clone());
+            }
+        }
         let mut open = BTreeSet::new();
         for finding in &app.findings {
             let root = finding.consequence_of.as_ref();
@@ -42,6 +65,9 @@ impl Changes {
                 writeln!(self.text, "{time} + {key}: {}", finding.title).unwrap();
                 for cause in &finding.causes {
                     writeln!(self.text, "           {cause}").unwrap();
+                }
+                for change in &finding.changed {
+                    writeln!(self.text, "           changed {change}").unwrap();
                 }
             }
             open.insert(key);

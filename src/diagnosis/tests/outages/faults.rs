@@ -1,18 +1,27 @@
-//! What may truly be said of each kind of fault.
+//! What is true of each kind of fault: whom it hits, and which facts are its causes. No rule is named here.
 
 use rmqtop_testkit::recording::Access;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Its queue or virtual host, and the clients there.
+    Target,
+    /// The way of all clients, but no member.
+    Path,
+    /// A member, and with it anything else.
+    Member,
+}
 
 #[derive(Debug)]
 pub(crate) struct Fault {
     pub(crate) name: &'static str,
-    /// The rules that may report its target.
-    own: &'static str,
-    /// The rules that may report anything else while it lasts.
-    others: &'static str,
-    /// The rules that may state a cause; with `?`, also a guess.
+    pub(crate) reach: Reach,
+    /// The facts that are true of it. One of those with `!` must be given as a cause, with SSH.
     causes: &'static str,
     /// With which access it must be noticed.
     pub(crate) noticed_with: &'static [Access],
+    /// The change of its target that the log must have with SSH, by its event in JSON; any one of several is enough.
+    pub(crate) change: Option<&'static str>,
     /// Whether it cuts off all clients again and again.
     pub(crate) returns: bool,
 }
@@ -21,92 +30,113 @@ const BOTH: &[Access] = &[Access::Ssh, Access::Url];
 const SSH: &[Access] = &[Access::Ssh];
 const NEITHER: &[Access] = &[];
 
-/// What clients, queues and rmqtop's own queries suffer without a member.
-const WITHOUT_MEMBER: &str = "A2 A3 A7 D1 D2 D3 D16 F2 F3 F8 H4 Q1 Q2 Q4 S1 S2 S12";
-const WITHOUT_PATH: &str = "A3 A7 F2 F8 Q4";
+/// True of whatever cuts consumers off.
+const WITHOUT_PATH: &str = "NoConsumer ClientErrors";
+/// True of whatever takes a member away.
+const WITHOUT_MEMBER: &str = "MemberAway SourceFails KnownEntry AwaitsConfirms CheckOnlyConnects ChecksFailing NoConsumer ClientErrors";
 
 const fn fault(
     name: &'static str,
-    own: &'static str,
-    others: &'static str,
+    reach: Reach,
     causes: &'static str,
     noticed_with: &'static [Access],
 ) -> Fault {
     Fault {
         name,
-        own,
-        others,
+        reach,
         causes,
         noticed_with,
+        change: None,
         returns: false,
     }
 }
 
+impl Fault {
+    const fn logged_as(self, event: &'static str) -> Self {
+        Self {
+            change: Some(event),
+            ..self
+        }
+    }
+
+    const fn returning(self) -> Self {
+        Self {
+            returns: true,
+            ..self
+        }
+    }
+
+    pub(crate) fn has_cause(&self, fact: &str) -> bool {
+        let general = match self.reach {
+            Reach::Target => "",
+            Reach::Path => WITHOUT_PATH,
+            Reach::Member => WITHOUT_MEMBER,
+        };
+        let mut causes = self.causes.split(' ').chain(general.split(' '));
+        causes.any(|cause| cause.trim_end_matches('!') == fact)
+    }
+
+    pub(crate) fn required_causes(&self) -> Vec<&'static str> {
+        self.causes
+            .split(' ')
+            .filter_map(|cause| cause.strip_suffix('!'))
+            .collect()
+    }
+}
+
 #[rustfmt::skip]
-const FAULTS: &[Fault] = &[
-    fault("consumer_stopped", "F1 F2 Q4", "", "Q4", BOTH),
-    fault("queue_missing", "A2 F2 Q4", "", "Q4 F2?", BOTH),
-    fault("tls_to_plain_port", "F2", "A6", "", BOTH),
-    fault("plugin_missing", "A1 F2 Q4", "", "Q4 F2?", BOTH),
-    fault("requeue_loop", "Q5 F2", "", "Q5", BOTH),
-    fault("vhost_missing", "F2 Q4", "S14", "Q4", BOTH),
-    fault("policy_set", "", "", "", NEITHER),
-    fault("queue_deleted", "A2 F2", "Q11", "Q11 F2?", BOTH),
-    fault("worker_broken", "F2 Q4 Q5 Q7", "", "Q4 Q5 Q7?", BOTH),
-    fault("client_argument", "A1 F2 Q4", "", "Q4 F2?", BOTH),
-    fault("client_heartbeat", "A3 F2 Q5", "", "Q5 F2?", BOTH),
-    fault("client_tag", "A4 F2 Q5", "", "Q5 F2?", BOTH),
-    fault("client_tag_once", "A4 F2 Q4", "", "Q4 F2?", BOTH),
-    fault("client_exchange", "A2 F2", "", "F2?", BOTH),
-    fault("client_password", "S10 F2", "S10", "S10", BOTH),
-    fault("client_permission", "S14 F2", "", "", BOTH),
-    fault("client_limit", "S11 F2", "", "", BOTH),
-    fault("client_vhost", "S14 F2", "", "", NEITHER),
-    fault("memory_alarm", "D10", "D11 F2", "D10? F2?", BOTH),
-    fault("disk_alarm", "D10", "D11 F2", "D10? F2?", BOTH),
-    fault("member_drained", "N2", WITHOUT_MEMBER, "D1 D2 Q1 Q2 F2", BOTH),
-    fault("member_stopped", "N1", WITHOUT_MEMBER, "N1 Q1 Q2 S2", BOTH),
-    fault("member_frozen", "N1", WITHOUT_MEMBER, "D3 Q1 Q2 S1 F2? F3?", BOTH),
-    fault("host_off", "N1", WITHOUT_MEMBER, "N1? Q1 Q2 S1 S2", BOTH),
-    fault("haproxy_stopped", "H1", "A7 F2 F8 V2", "H1 V2 F2?", SSH),
-    fault("keepalived_stopped", "", "A3 A7 D6 F2 F8 F9 V1", "D6 V1", SSH),
-    fault("servers_disabled", "D4", "A7 F2 F8 S3", "D4 F2?", BOTH),
-    fault("port_filtered", "", "A3 A7 D19 F2 F8", "D19? F2?", BOTH),
-    fault("binding_removed", "F2", "Q11", "Q11", BOTH),
-    fault("queue_limited", "F1", "", "", BOTH),
-    fault("vrrp_password", "", "A3 A7 D18 F2 F5 F8", "D18? F5?", SSH),
-    fault("proxy_header", "", "A6 F2 H7", "H7", SSH),
-    fault("vip_removed", "", "F9", "", SSH),
-    fault("haproxy_full", "", "F2 H3", "H3", SSH),
-    fault("link_reset", "", "A2 A3 A7 D3 D16 F2 F3 F9 N1 Q1 Q2 Q11 S1", "D3 D16? Q1 Q2 Q11", BOTH),
-    Fault { returns: true, ..fault("check_flapping", "", "A3 A7 F8 F9 V2", "", BOTH) },
-    Fault { returns: true, ..fault("haproxy_reloaded", "F9", WITHOUT_PATH, "", BOTH) },
-];
+const FAULTS: &[Fault] = {
+    use Reach::{Member, Path, Target};
+    &[
+        fault("consumer_stopped", Target, "NoConsumer", BOTH).logged_as("consumers application"),
+        fault("queue_missing", Target, "NoConsumer ClientErrors", BOTH),
+        fault("tls_to_plain_port", Target, "", BOTH),
+        fault("plugin_missing", Target, "NoConsumer ClientErrors", BOTH),
+        fault("requeue_loop", Target, "Redelivers!", BOTH),
+        fault("vhost_missing", Target, "NoConsumer", BOTH),
+        fault("policy_set", Target, "", NEITHER).logged_as("queue_policy"),
+        fault("queue_deleted", Target, "NoKeyMatches! ClientErrors", BOTH),
+        fault("worker_broken", Target, "NoConsumer NeverConsumed Redelivers ConsumerHolds ConsumerHoards", BOTH),
+        fault("client_argument", Target, "NoConsumer ClientErrors", BOTH),
+        fault("client_heartbeat", Target, "ClientErrors Redelivers", BOTH),
+        fault("client_tag", Target, "ClientErrors Redelivers", BOTH),
+        fault("client_tag_once", Target, "NoConsumer ClientErrors", BOTH),
+        fault("client_exchange", Target, "ClientErrors", BOTH),
+        fault("client_password", Target, "InvalidCredentials!", BOTH),
+        fault("client_permission", Target, "ClientErrors", BOTH),
+        fault("client_limit", Target, "", BOTH),
+        fault("client_vhost", Target, "", NEITHER),
+        fault("stray_consumer", Target, "", NEITHER).logged_as("consumers"),
+        fault("policy_displaced", Target, "", BOTH).logged_as("queue_policy"),
+        fault("dead_letters_collect", Target, "HoldsDeadLetters!", NEITHER),
+        fault("retry_loop", Target, "", BOTH),
+        fault("connection_forgotten", Target, "SilentConnection! ConsumerHolds NoConsumer", BOTH),
+        fault("binding_removed", Target, "NoKeyMatches!", BOTH).logged_as("object"),
+        fault("queue_limited", Target, "", BOTH).logged_as("queue_policy"),
+        fault("worker_hoards", Member, "HoldsMemory! OddLimit MemoryPart MessagesFillMemory ConsumerHoards ConsumerHolds", BOTH),
+        fault("memory_alarm", Member, "OddLimit!", BOTH).logged_as("limit"),
+        fault("disk_alarm", Member, "OddLimit!", BOTH).logged_as("limit"),
+        fault("member_drained", Member, "MemberDrained AllPortsRefuse CheckRefused", BOTH),
+        fault("member_stopped", Member, "Stopped Stopping StartFailure ServiceFailed Exited CheckRefused AllPortsRefuse", BOTH).logged_as("node"),
+        fault("member_frozen", Member, "", BOTH).logged_as("node"),
+        fault("host_off", Member, "CheckTimesOut CheckHasNoRoute", BOTH).logged_as("node"),
+        fault("link_reset", Member, "NoKeyMatches PeersUnreachable", BOTH),
+        fault("packet_loss", Member, "CheckTimesOut", NEITHER),
+        fault("haproxy_stopped", Path, "Stopped! CannotTakeOver WeightsTooSmall", SSH).logged_as("program"),
+        fault("keepalived_stopped", Path, "CannotTakeOver KeepalivedStopped", SSH).logged_as("program"),
+        fault("servers_disabled", Path, "AllServersDisabled!", BOTH),
+        fault("port_filtered", Path, "", BOTH),
+        fault("wrong_server_port", Path, "GreetingFailed!", SSH).logged_as("file"),
+        fault("vrrp_password", Path, "AdvertsRejected", SSH),
+        fault("proxy_header", Path, "ProxyHeaderMismatch!", SSH),
+        fault("vip_removed", Path, "MasterWithoutAddress", SSH),
+        fault("haproxy_full", Path, "MaxconnReached!", SSH),
+        fault("check_flapping", Path, "", BOTH).returning(),
+        fault("haproxy_reloaded", Path, "", BOTH).returning().logged_as("reloaded"),
+    ]
+};
 
 pub(crate) fn named(name: &str) -> &'static Fault {
     let known = FAULTS.iter().find(|fault| fault.name == name);
     known.unwrap_or_else(|| panic!("{name} has no row"))
-}
-
-fn has(list: &str, word: &str) -> bool {
-    list.split(' ').any(|listed| listed == word)
-}
-
-impl Fault {
-    pub(crate) fn shows_as(&self, rule: &str, is_of_target: bool) -> bool {
-        has(self.others, rule) || (is_of_target && has(self.own, rule))
-    }
-
-    pub(crate) fn allows_guess(&self, rule: &str) -> bool {
-        has(self.causes, &format!("{rule}?"))
-    }
-
-    pub(crate) fn allows_cause(&self, rule: &str) -> bool {
-        has(self.causes, rule) || self.allows_guess(rule)
-    }
-
-    /// Whether it can stall a queue other than its target.
-    pub(crate) fn reaches_all_queues(&self) -> bool {
-        has(self.others, "F2")
-    }
 }

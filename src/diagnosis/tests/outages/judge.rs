@@ -1,10 +1,13 @@
-//! Holds each cause, link, span and loss against the truth.
+//! Holds the subject, causes, links, duration and losses of each finding against the truth.
 
+use crate::faults::Reach;
 use crate::replay::Frame;
 use crate::truth::{Outage, Truth};
 use rmqtop_console::App;
+use rmqtop_diagnosis::{Cause, Trait};
 use rmqtop_diagnosis::{Finding, Rule, Severity};
 use rmqtop_history::{Chronicle, IncidentKind};
+use rmqtop_model::Subject;
 use rmqtop_model::{Shown, Thing};
 use rmqtop_testkit::recording::Access;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,11 +16,23 @@ use std::collections::{BTreeMap, BTreeSet};
 const RECOVERY: i64 = 45;
 /// The longest pause between two polls of a console at rest.
 const POLL: i64 = 65;
+/// A reading shows a repair this many seconds later: clients retry, and the brokers sample every ten seconds.
+const SHOWS_REPAIR: i64 = 15;
+/// A warning may outlast the first reading of its repair by this many seconds.
+const LINGERS: i64 = 20;
+/// A note may tell of an outage for this many seconds after its repair.
+const REMEMBERED: i64 = 300;
 
 pub(crate) struct Judge {
     truth: Truth,
     access: Access,
     noticed: BTreeSet<usize>,
+    /// The outages that have got their cause, and those whose change was logged.
+    explained: BTreeSet<usize>,
+    logged: BTreeSet<usize>,
+    /// For each warning: when its sources first showed the repair, and when it last stood.
+    warnings: BTreeMap<(Rule, Subject), (Option<i64>, i64)>,
+    last_frame: i64,
     /// Each kind of false statement, with its first example.
     faults: BTreeMap<String, String>,
     frames: usize,
@@ -48,32 +63,38 @@ impl Outage {
         names.any(|name| name.trim_start_matches("job-") == self.target)
     }
 
-    /// Whether a detector reports it. One finding may stand for several, and then names the others in its evidence.
-    pub(crate) fn shows_in(&self, symptom: &Finding, now: i64) -> bool {
-        let words = format!("{} {:?}", symptom.title, symptom.evidence);
-        let is_named = words
-            .split(|letter: char| !letter.is_alphanumeric() && !"-.".contains(letter))
-            .map(str::to_owned);
-        !symptom.is_note()
-            && (self.broke..self.repaired + RECOVERY).contains(&now)
-            && (self.fault.reaches_all_queues()
-                || self.is_among(names(symptom).into_iter().chain(is_named)))
+    /// Whether the finding is about something that it has hit.
+    fn explains(&self, finding: &Finding, now: i64) -> bool {
+        let has_queue = finding
+            .things()
+            .any(|thing| matches!(thing, Subject::Queue { .. }));
+        let is_of_member = matches!(finding.subject, Subject::Node(_));
+        let is_of_front = matches!(
+            finding.subject,
+            Subject::Vip(_)
+                | Subject::Balancer(_)
+                | Subject::Proxy { .. }
+                | Subject::Server { .. }
+                | Subject::Host(_)
+        );
+        let is_of_target = self.is_among(names(finding).into_iter());
+        let is_hit = match self.fault.reach {
+            Reach::Target => is_of_target || !(has_queue || is_of_member || is_of_front),
+            Reach::Path => !is_of_member,
+            Reach::Member => is_of_target || !finding.rule.has(Trait::Member),
+        };
+        is_hit && (self.broke..=self.repaired + REMEMBERED).contains(&now)
     }
 
-    fn explains(&self, finding: &Finding, now: i64) -> bool {
-        // A series goes on for two of its intervals.
-        let interval = finding
-            .span
-            .interval
-            .map_or(0, |interval| interval.as_secs().cast_signed());
-        // A count shows that something happened since the poll before it.
-        let is_counted = interval > 0 || finding.rule == Rule::S10;
-        self.fault
-            .shows_as(finding.id(), self.is_among(names(finding).into_iter()))
-            && now >= self.broke
-            && finding.span.last_seen.as_second()
-                <= self.repaired + RECOVERY + if is_counted { POLL } else { 0 }
-            && now <= self.repaired + RECOVERY + POLL + 2 * interval
+    /// Whether the finding can only be about it: it names its target, or no other fault is there.
+    fn is_shown_by(&self, finding: &Finding, candidates: usize, now: i64) -> bool {
+        now <= self.repaired + RECOVERY + POLL
+            && (candidates == 1
+                || self.fault.reach != Reach::Target
+                || self.is_among(names(finding).into_iter())
+                || !matches!(finding.subject, Subject::Queue { .. })
+                    && finding.span.last_seen.as_second() >= self.broke
+                    && names(finding).len() < 3)
     }
 }
 
@@ -83,6 +104,10 @@ impl Judge {
             truth,
             access,
             noticed: BTreeSet::new(),
+            explained: BTreeSet::new(),
+            logged: BTreeSet::new(),
+            warnings: BTreeMap::new(),
+            last_frame: 0,
             faults: BTreeMap::new(),
             frames: 0,
             histories: 0,
@@ -99,7 +124,7 @@ impl Judge {
     fn reject(&mut self, what: &str, finding: &Finding, now: i64) {
         let key = format!("{what}: {} {}", finding.id(), finding.subject);
         let time = jiff::Timestamp::from_second(now).unwrap();
-        let example = || format!("{time} {}; {:?}", finding.title, finding.likeliest_cause());
+        let example = || format!("{time} {}; {:?}", finding.title, finding.explanation());
         self.faults.entry(key).or_insert_with(example);
     }
 
@@ -114,7 +139,10 @@ impl Judge {
         let all = &app.findings;
         for finding in all.iter().filter(|finding| !finding.is_note()) {
             let behind = self.outages_behind(finding, now);
-            self.noticed.extend(&behind);
+            let shown = behind.iter().filter(|place| {
+                self.truth.outages[**place].is_shown_by(finding, behind.len(), now)
+            });
+            self.noticed.extend(shown.collect::<Vec<_>>());
             if behind.is_empty()
                 && finding.severity > Severity::Info
                 && !is_of_one_query(finding, now)
@@ -123,14 +151,17 @@ impl Judge {
             } else if !behind.is_empty() {
                 self.causes(finding, &behind, now);
                 self.link(finding, all, &behind, now);
+                self.duration(finding, &behind, now);
             }
             if is_contradicted(app, finding) {
                 self.reject("a newer list contradicts it", finding, now);
             }
-            if finding.rule == Rule::F1 && !self.has_lost(&names(finding)) {
+            if finding.is_loss && !self.has_lost(&names(finding)) {
                 self.reject("the clients lost nothing", finding, now);
             }
         }
+        self.changes(app);
+        self.last_frame = now;
         for quiet in all
             .iter()
             .filter(|finding| finding.is_quiet() && finding.severity > Severity::Info)
@@ -154,18 +185,96 @@ impl Judge {
     }
 
     fn causes(&mut self, finding: &Finding, behind: &BTreeSet<usize>, now: i64) {
-        let faults = || {
-            behind
-                .iter()
-                .filter_map(|place| Some(self.truth.outages.get(*place)?.fault))
+        for fact in finding.causes.iter().filter_map(Cause::fact) {
+            let name: &str = fact.into();
+            let outages = || {
+                behind
+                    .iter()
+                    .map(|place| (*place, self.truth.outages[*place].fault))
+            };
+            let is_true = outages().any(|(_, fault)| fault.has_cause(name));
+            let explained: Vec<usize> = outages()
+                .filter(|(_, fault)| fault.required_causes().contains(&name))
+                .map(|(place, _)| place)
+                .collect();
+            self.noticed.extend(&explained);
+            self.explained.extend(explained);
+            if !is_true {
+                self.reject(&format!("{name} is not its cause"), finding, now);
+            }
+        }
+    }
+
+    /// A warning ends with its fault, and returns only with a new one.
+    fn duration(&mut self, finding: &Finding, behind: &BTreeSet<usize>, now: i64) {
+        if finding.severity < Severity::Warning || is_of_one_query(finding, now) {
+            return;
+        }
+        let repaired = behind
+            .iter()
+            .map(|place| self.truth.outages[*place].repaired)
+            .max()
+            .unwrap();
+        // Only two missed turns show that a series has ended.
+        let shown = repaired
+            + SHOWS_REPAIR
+            + finding
+                .span
+                .interval
+                .map_or(0, |interval| 2 * interval.as_secs().cast_signed());
+        // A counter shows it only by standing still: between two readings, or for two samples.
+        let shown = shown
+            + match (finding.id(), self.access) {
+                ("S10", Access::Url) => POLL,
+                ("Q11", _) => 20,
+                _ => 0,
+            };
+        let oldest = finding
+            .evidence_ages
+            .iter()
+            .map(|age| age.age_ms.cast_signed() / 1000)
+            .max()
+            .unwrap_or(0);
+        let known = self
+            .warnings
+            .entry((finding.rule, finding.subject.clone()))
+            .or_insert((None, now));
+        let has_returned = (repaired..self.last_frame).contains(&known.1);
+        known.0 = if now - oldest >= shown {
+            known.0.or(Some(now))
+        } else {
+            None
         };
-        let is_false = finding.causes.iter().any(|cause| {
-            (cause.is_guess() && !faults().any(|fault| fault.allows_guess(finding.id())))
-                || (cause.proof().is_some()
-                    && !faults().any(|fault| fault.allows_cause(finding.id())))
-        });
-        if is_false {
-            self.reject("its cause is not in the truth", finding, now);
+        known.1 = now;
+        let lingers = known.0.is_some_and(|read| now > read + LINGERS);
+        if lingers {
+            self.reject("it outlasts its repair", finding, now);
+        }
+        if has_returned {
+            self.reject("it returns without a new fault", finding, now);
+        }
+    }
+
+    fn changes(&mut self, app: &App) {
+        for (place, outage) in self.truth.outages.iter().enumerate() {
+            let Some(event) = outage
+                .fault
+                .change
+                .filter(|_| !self.logged.contains(&place))
+            else {
+                continue;
+            };
+            let mut since = app.model.changes.entries().filter(|change| {
+                change.at.as_second() >= outage.broke - 1
+                    && change.earliest().as_second() <= outage.repaired
+            });
+            if since.any(|change| {
+                let json = serde_json::to_value(&change.kind).unwrap();
+                event.split(' ').any(|event| json["event"] == event)
+                    && json.to_string().contains(&outage.target)
+            }) {
+                self.logged.insert(place);
+            }
         }
     }
 
@@ -226,7 +335,7 @@ impl Judge {
                         .contains(&incident.start.as_second());
                     let names_both = outage.is_among(texts(names).into_iter())
                         && outage.is_among(texts(&incident.names).into_iter());
-                    is_then && (outage.fault.reaches_all_queues() || names_both)
+                    is_then && (outage.fault.reach != Reach::Target || names_both)
                 };
                 if !self.truth.outages.iter().any(is_shared) {
                     self.faults.insert(
@@ -250,8 +359,26 @@ impl Judge {
             .collect();
         for (place, outage) in self.truth.outages.iter().enumerate() {
             // Two polls of the samples may miss a shorter pause.
-            let is_due =
-                outage.repaired - outage.broke > POLL || outage.fault.name != "consumer_stopped";
+            let is_due = outage.repaired - outage.broke > POLL
+                || !["consumer_stopped", "port_filtered"].contains(&outage.fault.name);
+            if self.access == Access::Ssh
+                && !outage.fault.required_causes().is_empty()
+                && !self.explained.contains(&place)
+            {
+                faults.push(format!(
+                    "no cause given: {} on {}",
+                    outage.fault.name, outage.target
+                ));
+            }
+            if self.access == Access::Ssh
+                && outage.fault.change.is_some()
+                && !self.logged.contains(&place)
+            {
+                faults.push(format!(
+                    "no change logged: {} on {}",
+                    outage.fault.name, outage.target
+                ));
+            }
             if is_due
                 && outage.fault.noticed_with.contains(&self.access)
                 && !self.noticed.contains(&place)

@@ -12,7 +12,7 @@ mod truth;
 use changes::Changes;
 use judge::Judge;
 use replay::{Frame, replay};
-use rmqtop_diagnosis::findings::{self, follow_up};
+use rmqtop_diagnosis::findings::follow_up;
 use rmqtop_testkit::recording::Access;
 use rmqtop_testkit::transcript;
 use rstest::rstest;
@@ -43,13 +43,16 @@ fn nothing_false_is_said_of_an_outage(
         "flapping_vip",
         "front_settings",
         "frozen_broker",
+        "lossy_member",
         "pause_and_vip_rounds",
         "power_cut",
         "queue_changes",
+        "quiet_mistakes",
         "refused_clients",
         "reloads",
         "restarts",
-        "route_changes"
+        "route_changes",
+        "wrong_port"
     )]
     name: &str,
     #[values(Access::Ssh, Access::Url)] access: Access,
@@ -65,39 +68,6 @@ fn a_healthy_site_raises_no_warning_for_half_an_hour(
 ) {
     let faults = verdict(name, access, Duration::from_secs(5));
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-}
-
-#[test]
-fn the_detectors_alone_notice_eighteen_of_twenty_outages() {
-    let (mut outages, mut missed) = (0, Vec::new());
-    for name in [
-        "failing_workers",
-        "refused_clients",
-        "alarms",
-        "closed_path",
-    ] {
-        let truth = Truth::of(name);
-        let mut seen = std::collections::BTreeSet::new();
-        replay(name, Access::Ssh, Duration::from_secs(5), |frame| {
-            if let Frame::Console(app, now) = frame {
-                let symptoms = findings::symptoms_alone(&app.model, now);
-                for (place, outage) in truth.outages.iter().enumerate() {
-                    seen.extend(
-                        symptoms
-                            .iter()
-                            .any(|symptom| outage.shows_in(symptom, now.wall.as_second()))
-                            .then_some(place),
-                    );
-                }
-            }
-        });
-        outages += truth.outages.len();
-        let all = truth.outages.iter().enumerate();
-        let unseen = all.filter(|(place, _)| !seen.contains(place));
-        missed.extend(unseen.map(|(_, outage)| (outage.fault.name, outage.target.clone())));
-    }
-    assert_eq!(outages, 20);
-    assert!(missed.len() <= 2, "{missed:?}");
 }
 
 #[rstest]

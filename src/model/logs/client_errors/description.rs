@@ -1,14 +1,14 @@
-//! Says what a series of errors is, in the tense of its span.
+//! Says what a series of errors was. Log entries are events, so they are told in the past.
 
 use super::{ClientError, ErrorReason, between};
 use crate::text::format::bytes;
+use crate::text::words::count;
 
 impl ClientError {
-    /// Who does what, as one clause.
+    /// Who did what, as one clause.
     pub fn describe(&self) -> String {
         if self.reason == ErrorReason::QueueCrashed {
-            let keeps = self.state.tense("keeps", "kept");
-            return format!("{} {keeps} crashing", self.object());
+            return format!("{} crashed", self.object());
         }
         let end = if self.has_given_up {
             "; it has not consumed since"
@@ -18,144 +18,113 @@ impl ClientError {
         format!("{} {}{end}", self.who(), self.deed())
     }
 
+    /// The same with its count.
+    pub fn account(&self) -> String {
+        format!("{}; {}", self.describe(), count(self.count, "time"))
+    }
+
     #[expect(
         clippy::too_many_lines,
         reason = "a table, with one arm for each reason"
     )]
     fn deed(&self) -> String {
         let (object, words) = (self.object(), &self.latest.words);
-        let tense = |present, past| self.state.tense(present, past);
-        let [keeps, is, does, cannot, declares, uses, publishes, loses] = [
-            ("keeps", "kept"),
-            ("is", "was"),
-            ("does", "did"),
-            ("cannot", "could not"),
-            ("declares", "declared"),
-            ("uses", "used"),
-            ("publishes", "published"),
-            ("loses", "lost"),
-        ]
-        .map(|(present, past)| tense(present, past));
         match self.reason {
             ErrorReason::InequivalentArgument => match self.disagreement() {
                 Some(found) => format!(
-                    "{declares} {object} {}, but it {} {}",
+                    "declared {object} {}, but it existed {}",
                     found.with(found.declared),
-                    tense("exists", "existed"),
                     found.with(found.current)
                 ),
-                None => format!(
-                    "{declares} {object} with other arguments than it {}",
-                    tense("has", "had")
-                ),
+                None => format!("declared {object} with other arguments than it had"),
             },
             ErrorReason::InvalidDeclaration => {
-                format!(
-                    "{declares} or {} {object} in a way that is not valid",
-                    tense("binds", "bound")
-                )
+                format!("declared or bound {object} in a way that is not valid")
             }
             ErrorReason::UnknownExchangeType => {
-                format!("{uses} a type of exchange that the broker {does} not have")
+                "used a type of exchange that the broker did not have".to_owned()
             }
             ErrorReason::Deprecated => {
                 let feature = between(words.as_str(), "`", "`").unwrap_or("a feature");
-                format!(
-                    "{uses} {feature}, which the broker no longer {}",
-                    tense("permits", "permitted")
-                )
+                format!("used {feature}, which the broker no longer permitted")
             }
-            ErrorReason::Unsupported => format!(
-                "{} for something that the broker or this type of queue {does} not support",
-                tense("asks", "asked")
-            ),
-            ErrorReason::LimitReached => format!(
-                "{} reached a limit on queues, exchanges, consumers or channels",
-                tense("has", "had")
-            ),
+            ErrorReason::Unsupported => {
+                "asked for something that the broker or this type of queue did not support"
+                    .to_owned()
+            }
+            ErrorReason::LimitReached => {
+                "had reached a limit on queues, exchanges, consumers or channels".to_owned()
+            }
             ErrorReason::NotFound => {
                 let verb = match self.operation() {
-                    "basic.publish" => tense("publishes to", "published to"),
-                    "basic.consume" | "basic.get" => tense("consumes from", "consumed from"),
-                    _ => tense("binds", "bound"),
+                    "basic.publish" => "published to",
+                    "basic.consume" | "basic.get" => "consumed from",
+                    _ => "bound",
                 };
-                format!("{verb} {object}, which {does} not exist")
+                format!("{verb} {object}, which did not exist")
             }
             ErrorReason::Probe if self.misses_object() => {
-                format!("{keeps} asking for {object}, which {does} not exist")
+                format!("asked for {object}, which did not exist")
             }
-            ErrorReason::Probe => format!("{keeps} trying to delete {object}, which {is} in use"),
+            ErrorReason::Probe => format!("tried to delete {object}, which was in use"),
             ErrorReason::AccessRefused => {
-                format!("{} a permission for {object}", tense("lacks", "lacked"))
+                format!("lacked a permission for {object}")
             }
             ErrorReason::ResourceLocked => {
-                format!("{cannot} use {object}, which {is} exclusive to another connection")
+                format!("could not use {object}, which was exclusive to another connection")
             }
             ErrorReason::ExclusiveConsumer => {
-                format!("{cannot} consume from {object} beside an exclusive consumer")
+                format!("could not consume from {object} beside an exclusive consumer")
             }
             ErrorReason::ConsumerTimeout => format!(
-                "{} messages of {object} for over {} without acknowledging, and {loses} its channel",
-                tense("holds", "held"),
+                "held messages of {object} for over {} without acknowledging, and lost its channel",
                 self.timeout()
             ),
             ErrorReason::MissedHeartbeats if self.latest.is_mqtt_keepalive() => {
-                format!("{keeps} being cut off for missing its MQTT keepalive")
+                "was cut off for missing its MQTT keepalive".to_owned()
             }
             ErrorReason::MissedHeartbeats => {
                 let timeout = self.latest.timeout();
                 let timeout = timeout.map_or_default(|_| format!(" (timeout {})", self.timeout()));
-                format!("{keeps} being cut off for missed heartbeats{timeout}")
+                format!("was cut off for missed heartbeats{timeout}")
             }
             ErrorReason::SendTimeout => {
-                format!("{keeps} being cut off because it {does} not read what the broker sends")
+                "was cut off because it did not read what the broker sends".to_owned()
             }
-            ErrorReason::UnknownDeliveryTag => format!(
-                "{} messages twice or on the wrong channel, and {loses} its channel",
-                tense("acknowledges", "acknowledged")
-            ),
-            ErrorReason::ProtocolViolation => {
-                format!("{keeps} being cut off for breaking the protocol")
+            ErrorReason::UnknownDeliveryTag => {
+                "acknowledged messages twice or on the wrong channel, and lost its channel"
+                    .to_owned()
             }
+            ErrorReason::ProtocolViolation => "was cut off for breaking the protocol".to_owned(),
             ErrorReason::MessageTooLarge => match self.sizes() {
                 Some((size, most)) => {
                     format!(
-                        "{publishes} a message of {}, above max_message_size ({})",
+                        "published a message of {}, above max_message_size ({})",
                         bytes(size),
                         bytes(most)
                     )
                 }
-                None => format!("{publishes} a message above max_message_size"),
+                None => "published a message above max_message_size".to_owned(),
             },
-            ErrorReason::InvalidMessage => format!(
-                "{publishes} messages that the broker {}",
-                tense("rejects", "rejected")
-            ),
-            ErrorReason::QueueDown => format!("{cannot} use {object}, which {is} down"),
-            ErrorReason::QueueHung => format!("{cannot} use {object}, which {does} not answer"),
+            ErrorReason::InvalidMessage => "published messages that the broker rejected".to_owned(),
+            ErrorReason::QueueDown => format!("could not use {object}, which was down"),
+            ErrorReason::QueueHung => format!("could not use {object}, which did not answer"),
             ErrorReason::Negotiation => {
-                format!(
-                    "{cannot} connect: the broker {} its connection settings",
-                    tense("rejects", "rejected")
-                )
+                "could not connect: the broker rejected its connection settings".to_owned()
             }
-            ErrorReason::CredentialExpired => format!(
-                "{keeps} being cut off because its token {}",
-                tense("expires", "expired")
-            ),
-            ErrorReason::TlsOnPlainPort => format!("{keeps} trying TLS on a port without TLS"),
-            ErrorReason::TlsAlert => format!("{keeps} failing its TLS handshake ({words})"),
+            ErrorReason::CredentialExpired => "was cut off because its token expired".to_owned(),
+            ErrorReason::TlsOnPlainPort => "tried TLS on a port without TLS".to_owned(),
+            ErrorReason::TlsAlert => format!("failed its TLS handshake ({words})"),
             ErrorReason::NotAmqp if self.latest.has_proxy_header() => {
-                format!(
-                    "{keeps} being turned away: its proxy sends a PROXY header, which the broker does not expect"
-                )
+                "was turned away: its proxy sent a PROXY header, which the broker did not expect"
+                    .to_owned()
             }
-            ErrorReason::NotAmqp => format!("{keeps} connecting without speaking AMQP"),
+            ErrorReason::NotAmqp => "connected without speaking AMQP".to_owned(),
             // The broker cannot tell whether the client or a proxy has ended it.
-            ErrorReason::Dropped => format!("{keeps} losing its connection"),
-            ErrorReason::Closed => format!("{keeps} being disconnected by an operator or a script"),
+            ErrorReason::Dropped => "lost its connection".to_owned(),
+            ErrorReason::Closed => "was disconnected by an operator or a script".to_owned(),
             ErrorReason::Other | ErrorReason::Remark | ErrorReason::QueueCrashed => {
-                format!("{keeps} failing: {words}")
+                format!("failed: {words}")
             }
         }
     }

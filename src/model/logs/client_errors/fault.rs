@@ -1,6 +1,7 @@
 //! Recognises the entries in which a broker complains of a client. The wording is that of `rabbit_channel`,
 //! `rabbit_reader` and the queue types, from 3.8 to 4.3. Used by `tally`.
 
+use crate::logs::catalogue::LogText;
 use crate::logs::lines::Level;
 use crate::logs::reader::entries::{Entry, cut, pattern};
 use crate::name::VhostName;
@@ -438,8 +439,12 @@ impl ClientFault {
         }
     }
 
-    pub fn mentions(&self, signs: &[&str]) -> bool {
+    pub(super) fn mentions(&self, signs: &[&str]) -> bool {
         signs.iter().any(|sign| self.words.raw().contains(sign))
+    }
+
+    pub fn says(&self, text: LogText) -> bool {
+        text.is_in(self.words.raw())
     }
 
     /// Whether a proxy has put its header before a client's first bytes.
@@ -453,11 +458,11 @@ impl ClientFault {
 
     /// Whether it says that a member got no answer from others.
     pub fn misses_peers(&self) -> bool {
-        self.mentions(&["net tick", "metadata store operation timed out"])
+        self.says(LogText::PeersSilent)
     }
 
     pub fn lacks_descriptors(&self) -> bool {
-        self.mentions(&["emfile", "out of file descriptors"])
+        self.says(LogText::NoDescriptors)
     }
 
     /// Whether the broker itself failed, or was stopping.

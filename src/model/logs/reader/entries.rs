@@ -294,3 +294,21 @@ fn level_named(name: &str) -> Option<Level> {
         other => other.parse().ok(),
     }
 }
+
+/// The first atoms of a crash report's reason. Its strings may be messages or logins, so reading stops at the first one.
+pub fn crash_reason(lines: &[String]) -> Option<String> {
+    static ATOM: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?-u:\b)[a-z][a-z0-9_]{3,}"));
+    let text = lines.join(" ");
+    let (_, reason) = text.split_once("Reason for termination")?;
+    let reason = reason
+        .split(['"', '<', '['])
+        .next()?
+        .split("** Callback")
+        .next()?;
+    let atoms = ATOM.find_iter(reason).map(|atom| atom.as_str());
+    let atoms: Vec<&str> = atoms
+        .filter(|atom| !["error", "exit"].contains(atom))
+        .take(3)
+        .collect();
+    (!atoms.is_empty()).then(|| atoms.join(", "))
+}

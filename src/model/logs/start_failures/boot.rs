@@ -1,84 +1,16 @@
-//! The boot errors that RabbitMQ's own source defines, from 3.8 to 4.3 (`rabbit_prelaunch_*`, `rabbit_plugins`,
-//! `rabbit_boot_steps`, `rabbit_networking`, `rabbit_definitions`, `rabbit_upgrade`, `rabbit`), and those of the
-//! Erlang VM before them. Each gets its file or plugin, and its repair. `errors` asks here first.
+//! Gives an error of a broker's boot its file or its plugin, and the repair for that.
 
 use super::errors::{Attempt, excerpt};
-use super::{Diagnosis, Startup, obstacles};
+use super::{Diagnosis, obstacles};
 use crate::hosts::start_report::{Failure, Inspection};
 use crate::logs::boot_faults::StartFault;
+use crate::logs::catalogue::{FoundText, LogText};
 use crate::logs::lines::Program;
 use crate::text::Shown;
 use crate::text::words::and;
-use Answer::{Fixed, Read};
 
 /// The cause and its repair.
 type Advice = (String, String);
-
-enum Answer {
-    Fixed(&'static str, &'static str),
-    /// Gets the rest of the error after the sign.
-    Read(fn(Attempt<'_>, &str) -> Option<Advice>),
-}
-
-/// Any step of a boot can fail on these, and they are then the cause.
-const OF_HOST: [&str; 5] = ["enospc", "no space left", "emfile", "erofs", "eacces"];
-
-/// The words are in lower case. The first row that matches wins.
-#[rustfmt::skip]
-const SIGNS: &[(&[&str], Answer)] = &[
-    (&["plugin_built_with_incompatible_erlang,", "plugin_module_unloadable,"], Read(unloadable)),
-    (&["app_file_missing,", "failed_to_unzip_plugin,"], Read(incomplete)),
-    (&["missing_dependencies,"], Read(dependent)),
-    (&["malformed_enabled_plugins_file", "cannot_read_enabled_plugins_file"], Read(malformed_list)),
-    (&["backends require plugins to be enabled"], Read(backend)),
-    (&["disabled_required_feature_flag,"], Read(required_flag)),
-    (&["required feature flag not enabled"], Read(|attempt, _| required_flag(attempt, attempt.error.split_once('`')?.1))),
-    (&["not_json", "unable_to_parse_json", "invalid_json"], Read(|attempt, _| Some(definitions(attempt.host, "are not valid JSON")))),
-    (&["could_not_read_defs"], Read(|attempt, _| Some(definitions(attempt.host, "cannot be read")))),
-    (&["invalid_definitions_file", "failed_to_import_definitions", "prior to importing definitions", "vhost_limit_exceeded"], Read(|attempt, _| Some(definitions(attempt.host, "are rejected")))),
-    (&["invalid_host,"], Read(listener_host)),
-    (&["previous_upgrade_failed"], Read(upgrade_lock)),
-    (&["bad_config_entry_decoder", "config_decryption_error", "error while decrypting key"], Fixed(
-        "it cannot decrypt an encrypted value in its configuration",
-        "give `config_entry_decoder` in advanced.config the passphrase with which the value was encrypted, or replace the value")),
-    (&["invalid_dist_port_range", "invalid erlang distribution tcp port"], Fixed(
-        "its port for other members is not a valid port",
-        "correct `DIST_PORT` in rabbitmq-env.conf; without it, the port is `NODE_PORT` plus 20000")),
-    (&["invalid_port,"], Fixed(
-        "one of its listeners has no valid port",
-        "correct `listeners` in rabbitmq.conf, or `tcp_listeners` and `ssl_listeners` in advanced.config")),
-    (&["no_cert", "{options,"], Fixed(
-        "Erlang rejects the options of one of its listeners",
-        "correct `ssl_options` or the plugin's `ssl` settings in rabbitmq.conf or advanced.config; a TLS listener needs `certfile` and `keyfile`")),
-    (&["invalid_cluster_node_names", "invalid_cluster_node_type", "cannot_create_standalone_ram_node"], Fixed(
-        "it cannot form a cluster with the names or the node type that it is given",
-        "correct `cluster_formation` in rabbitmq.conf, or `cluster_nodes` in advanced.config; a RAM node needs a running disc node")),
-    (&["invalid_credit_flow_default_credit_value", "msg_store_credit_disc_bound", "io_batch_size"], Fixed(
-        "it rejects a setting for credit flow or the message store",
-        "remove `credit_flow_default_credit`, `msg_store_credit_disc_bound` and `msg_store_io_batch_size` from advanced.config")),
-    (&["bad_json_mapping", "bad_journald_mapping"], Fixed(
-        "it rejects the field mapping of a log",
-        "correct or remove the `field_map` or `fields` setting under `log` in rabbitmq.conf")),
-    (&["unexpected_nodename", "running with another node name", "can't set long node name"], Fixed(
-        "Erlang cannot give it its node name",
-        "correct `NODENAME` and `USE_LONGNAME` in rabbitmq-env.conf, and remove any `-name` or `-sname` there; a long name needs a domain")),
-    (&["usage: beam", "usage: erl"], Fixed(
-        "the Erlang VM rejects one of its flags",
-        "correct `SERVER_ADDITIONAL_ERL_ARGS` or `SERVER_ERL_ARGS` in rabbitmq-env.conf, or in the environment of its service")),
-    (&["erlang_version_too_old", "cannot run on erlang", "compiled for a later version", "please re-compile this module"], Read(other_erlang)),
-    (&["no_configuration_schema_found", "cannot get bootfile"], Fixed(
-        "files of RabbitMQ or Erlang are missing",
-        "correct `PLUGINS_DIR` in rabbitmq-env.conf if it is set; otherwise install both packages again")),
-    (&["future_upgrades_found", "version_not_available"], Fixed(
-        "its data was written by a release from which this one cannot upgrade",
-        "install the release that last ran on this data")),
-    (&["cluster_already_initialized_but_tables_empty"], Fixed(
-        "its database is empty although it has run before, and `prevent_startup_if_node_was_reset` is set",
-        "restore its data directory; only if it is meant to start blank, remove node_initialized.marker there")),
-    (&["failed to create thread", "failed to create scheduler thread", "failed to create dirty"], Fixed(
-        "the Erlang VM may not create its threads",
-        "raise `TasksMax` and `LimitNPROC` of its service, or the container's limit on processes")),
-];
 
 impl Failure {
     /// The broker's own report of a failed boot.
@@ -93,48 +25,82 @@ impl Failure {
     }
 }
 
-pub(super) fn recognise(
-    startup: Startup<'_>,
-    host: &Inspection,
-    failure: &Failure,
-) -> Option<Diagnosis> {
-    let errors = failure.errors.as_slice();
-    let lowered = errors.iter().map(|it| it.as_str().to_ascii_lowercase());
-    let lowered: Vec<String> = lowered.collect();
-    let blames_host = |error: &String| OF_HOST.iter().any(|sign| error.contains(sign));
-    if startup.program != Program::Broker
-        || failure.is_after_boot()
-        || lowered.iter().any(blames_host)
-    {
-        return None;
-    }
-    SIGNS.iter().find_map(|(signs, answer)| {
-        let (error, sign, at) = errors.iter().zip(&lowered).find_map(|(error, lower)| {
-            let mut found = signs.iter();
-            found.find_map(|sign| Some((error.as_str(), *sign, lower.find(sign)?)))
-        })?;
-        let attempt = Attempt {
-            startup,
+pub(super) fn diagnose(found: FoundText<'_>, host: &Inspection) -> Diagnosis {
+    let in_general = || {
+        (
+            found.text.meaning().to_owned(),
+            found.text.remedy().to_owned(),
+        )
+    };
+    diagnosis(
+        in_detail(found, host).unwrap_or_else(in_general),
+        excerpt(found.line.as_str(), found.sign),
+    )
+}
+
+/// `None` if neither the error nor the host names more than the catalogue does.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the others name nothing")]
+fn in_detail(found: FoundText<'_>, host: &Inspection) -> Option<Advice> {
+    let FoundText {
+        text, line, rest, ..
+    } = found;
+    let plugins = plugins_file(host);
+    Some(match text {
+        LogText::PluginUnloadable => without_plugin(
             host,
-            errors,
-            error,
-        };
-        let advice = match answer {
-            Fixed(sentence, step) => ((*sentence).to_owned(), (*step).to_owned()),
-            Read(read) => read(attempt, error.get(at + sign.len()..)?)?,
-        };
-        Some(attempt.until_changed(diagnosis(advice, excerpt(error, sign))))
+            names(rest).next()?,
+            "cannot be loaded: it is damaged, or was built for another Erlang",
+            "install a build for this RabbitMQ and Erlang",
+        ),
+        LogText::PluginIncomplete => without_plugin(
+            host,
+            names(rest).next()?,
+            "is incomplete",
+            "download it anew",
+        ),
+        LogText::PluginLacksDependency => dependent(host, rest)?,
+        LogText::PluginListMalformed => (
+            format!("{plugins} is not one list of plugins"),
+            format!(
+                "make {plugins} a single list with a full stop, such as `[rabbitmq_management].`"
+            ),
+        ),
+        LogText::BackendWithoutPlugin => (
+            text.meaning().to_owned(),
+            format!(
+                "add that plugin, such as rabbitmq_auth_backend_ldap, to the list in {plugins}, or correct `auth_backends`"
+            ),
+        ),
+        LogText::RequiredFlag => {
+            // The flag follows a term, but stands in backticks before a sentence.
+            let named = if found.sign.ends_with(',') {
+                rest
+            } else {
+                line.as_str().split_once('`')?.1
+            };
+            let flag = names(named).next()?;
+            (
+                format!(
+                    "it was upgraded before the feature flag {flag} was enabled, which it now requires"
+                ),
+                text.remedy().to_owned(),
+            )
+        }
+        LogText::DefinitionsNotJson => definitions(host, "are not valid JSON"),
+        LogText::DefinitionsUnreadable => definitions(host, "cannot be read"),
+        LogText::DefinitionsRejected => definitions(host, "are rejected"),
+        LogText::DefinitionsNeedQueue => {
+            definitions(host, "bind a queue or an exchange that is missing or down")
+        }
+        LogText::ListenerUnresolved => listener_host(rest)?,
+        LogText::UpgradeInterrupted => upgrade_lock(host),
+        _ => return None,
     })
 }
 
 /// The plugin or the file behind an error that has no words of its own.
-pub(super) fn culprit(
-    startup: Startup<'_>,
-    host: &Inspection,
-    failure: &Failure,
-) -> Option<Diagnosis> {
-    let error = failure.boot_error();
-    let error = error.filter(|_| startup.program == Program::Broker)?;
+pub(super) fn culprit(host: &Inspection, failure: &Failure) -> Option<Diagnosis> {
+    let error = failure.boot_error()?;
     let packed = error.replace(' ', "");
     let advice = if packed.contains("rabbit_peer_discovery_") {
         (
@@ -227,24 +193,8 @@ fn without_plugin(host: &Inspection, plugin: &str, fault: &str, again: &str) -> 
     )
 }
 
-fn unloadable(attempt: Attempt<'_>, rest: &str) -> Option<Advice> {
-    let fault = "cannot be loaded: it is damaged, or was built for another Erlang";
-    let again = "install a build for this RabbitMQ and Erlang";
-    Some(without_plugin(
-        attempt.host,
-        names(rest).next()?,
-        fault,
-        again,
-    ))
-}
-
-fn incomplete(attempt: Attempt<'_>, rest: &str) -> Option<Advice> {
-    let (plugin, again) = (names(rest).next()?, "download it anew");
-    Some(without_plugin(attempt.host, plugin, "is incomplete", again))
-}
-
 /// From `[MISSING…],[PLUGIN…]`.
-fn dependent(attempt: Attempt<'_>, rest: &str) -> Option<Advice> {
+fn dependent(host: &Inspection, rest: &str) -> Option<Advice> {
     let mut lists = rest.split(']');
     let (missing, plugins) = (and(names(lists.next()?)), and(names(lists.next()?)));
     Some((
@@ -252,41 +202,8 @@ fn dependent(attempt: Attempt<'_>, rest: &str) -> Option<Advice> {
         format!(
             "install {missing}, or remove {plugins} from the list in {} and its files from the \
              folder of plugins",
-            plugins_file(attempt.host)
+            plugins_file(host)
         ),
-    ))
-}
-
-#[expect(clippy::unnecessary_wraps, reason = "a row of `SIGNS`")]
-fn malformed_list(attempt: Attempt<'_>, _: &str) -> Option<Advice> {
-    let file = plugins_file(attempt.host);
-    Some((
-        format!("{file} is not one list of plugins"),
-        format!("make {file} a single list with a full stop, such as `[rabbitmq_management].`"),
-    ))
-}
-
-#[expect(clippy::unnecessary_wraps, reason = "a row of `SIGNS`")]
-fn backend(attempt: Attempt<'_>, _: &str) -> Option<Advice> {
-    Some((
-        "`auth_backends` in rabbitmq.conf names a backend whose plugin is not enabled".to_owned(),
-        format!(
-            "add that plugin, such as rabbitmq_auth_backend_ldap, to the list in {}, or correct \
-             `auth_backends`",
-            plugins_file(attempt.host)
-        ),
-    ))
-}
-
-fn required_flag(_: Attempt<'_>, rest: &str) -> Option<Advice> {
-    let flag = names(rest).next()?;
-    Some((
-        format!(
-            "it was upgraded before the feature flag {flag} was enabled, which it now requires"
-        ),
-        "install the former release again; once all members run it, `rabbitmqctl \
-         enable_feature_flag all` prepares the upgrade"
-            .to_owned(),
     ))
 }
 
@@ -301,7 +218,7 @@ fn definitions(host: &Inspection, fault: &str) -> Advice {
     )
 }
 
-fn listener_host(_: Attempt<'_>, rest: &str) -> Option<Advice> {
+fn listener_host(rest: &str) -> Option<Advice> {
     let name = rest.split('"').nth(1)?;
     Some((
         format!("it is set to listen on {name}, which does not resolve"),
@@ -309,26 +226,12 @@ fn listener_host(_: Attempt<'_>, rest: &str) -> Option<Advice> {
     ))
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "a row of `SIGNS`")]
-fn upgrade_lock(attempt: Attempt<'_>, _: &str) -> Option<Advice> {
-    let data = attempt.host.data.as_ref().map_or("DATA", Shown::as_str);
-    Some((
+fn upgrade_lock(host: &Inspection) -> Advice {
+    let data = host.data.as_ref().map_or("DATA", Shown::as_str);
+    (
         format!("an upgrade of its data was interrupted, and left {data}/schema_upgrade_lock"),
         format!(
-            "copy {data}, replace it with {data}-upgrade-backup if that exists, and remove \
-             {data}/schema_upgrade_lock"
+            "copy {data}, replace it with {data}-upgrade-backup if that exists, and remove {data}/schema_upgrade_lock"
         ),
-    ))
-}
-
-/// A plugin can fail in the same words, and then `culprit` names it.
-fn other_erlang(attempt: Attempt<'_>, _: &str) -> Option<Advice> {
-    attempt.host.blamed.is_none().then(|| {
-        (
-            "the installed Erlang does not fit its release".to_owned(),
-            "install the Erlang of the other members, or one that \
-             https://www.rabbitmq.com/docs/which-erlang lists for this release"
-                .to_owned(),
-        )
-    })
+    )
 }

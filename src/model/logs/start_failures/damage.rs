@@ -1,34 +1,15 @@
-//! The repair for each of the broker's files that it cannot parse at boot. `errors` has its row.
+//! The repair for each of the broker's files that it cannot parse at boot.
 
 use super::errors::Attempt;
 use super::{Diagnosis, Repair, Startup};
 use crate::cluster::broker::MetadataStore;
 use crate::logs::boot_faults::StartFault;
+use crate::logs::catalogue::LogText;
 use crate::text::Shown;
 use crate::text::escape::shell;
 
-/// What Ra, dets, Mnesia and RabbitMQ say about a file that they cannot parse.
-pub(super) const DAMAGE: &[&str] = &[
-    "failed crc check",
-    "wal_checksum_validation_failure",
-    "unknown_wal_file_format",
-    "invalid_segment_format",
-    "format_8_no_longer_supported",
-    "not_a_dets_file",
-    "not_a_log_file",
-    "bad_object_header",
-    "premature_eof",
-    "cannot_read_file",
-    "corrupt_or_missing_cluster_files",
-    "corrupt_cluster_status_files",
-    "cannot_read_serial_file",
-];
-
 pub(super) fn damaged(attempt: Attempt<'_>) -> Diagnosis {
-    let is_damage = |it: &&str| {
-        let lower = it.to_ascii_lowercase();
-        DAMAGE.iter().any(|sign| lower.contains(sign))
-    };
+    let is_damage = |error: &&str| LogText::FileDamaged.is_in(error);
     let errors: Vec<&str> = attempt
         .errors
         .iter()

@@ -1,13 +1,13 @@
-//! Owns the causes behind the errors of a program's last attempt: a row for each kind, with the words
-//! that give it away, and a judge that asks the host whether the cause is still there. The words are
-//! those of RabbitMQ 3.10 and 4.3, HAProxy 2.6 and 3.2, and keepalived 2.2 and 2.3.
+//! The causes behind the errors of a program's last attempt. The catalogue recognises an error, and a judge asks the
+//! host whether its cause is still there.
 
-use super::damage::{DAMAGE, damaged};
+use super::damage::damaged;
 use super::{Diagnosis, Repair, Startup, boot, obstacles};
 use crate::haproxy::state::Front;
 use crate::hosts::config_check::ConfigVerdict;
 use crate::hosts::start_report::{Failure, Flag, Inspection};
 use crate::logs::boot_faults::StartFault;
+use crate::logs::catalogue::{FoundText, LogText, Scope};
 use crate::logs::lines::Program;
 use crate::text::Shown;
 
@@ -23,24 +23,6 @@ pub(super) struct Attempt<'a> {
     pub(super) error: &'a str,
 }
 
-type Judge = fn(Attempt<'_>) -> Diagnosis;
-
-/// The words are in lower case. The first row that matches wins, because one fault causes others.
-#[rustfmt::skip]
-const SIGNS: &[(&[&str], Judge)] = &[
-    (&["enospc", "no space left"], disk_full),
-    (&["emfile", "too many open files", "cannot raise fd limit"], descriptors),
-    (&["duplicate_node_name", "already running on", "seems to be in use by another"], name_taken),
-    (&["eaddrinuse", "dist_port_already_used", "address already in use", "could not bind to distribution port"], port_taken),
-    (&["eaddrnotavail", "cannot assign requested address"], foreign_address),
-    (&["nxdomain", "epmd error for host"], unresolved),
-    (&["error preparing configuration", "failed_to_prepare_configuration", "_configuration_file", "failed to load advanced"], broker_files),
-    (&["parsing [", "config : ", "doesn't exist"], front_files),
-    (&["must be accessible by owner only", "too short cookie"], cookie_file),
-    (&["eacces", "erofs", "permission denied", "read-only file system"], denied),
-    (DAMAGE, damaged),
-];
-
 pub(super) fn diagnose(startup: Startup<'_>) -> Option<Diagnosis> {
     let inspection = startup.inspection();
     let failed = inspection.and_then(|it| Some((it, it.failure.as_ref()?)));
@@ -53,7 +35,7 @@ pub(super) fn diagnose(startup: Startup<'_>) -> Option<Diagnosis> {
         let failure = polled_failure(startup).filter(|_| is_own);
         let host = Inspection::default();
         let recognised = failure.and_then(|it| recognise(startup, &host, &it));
-        return recognised.map(Diagnosis::suspected).or(logged);
+        return recognised.map(Diagnosis::uncertain).or(logged);
     };
     let failed = recognise(startup, host, failure).or_else(|| unrecognised(startup, host, failure));
     // After a repair the next attempt may wait for the others, or be turned away by them.
@@ -87,15 +69,19 @@ fn of_membership(startup: Startup<'_>) -> Option<Diagnosis> {
     let Startup { model, now, .. } = startup;
     let node = startup.host.node.as_ref();
     let node = model.node(node.filter(|_| startup.program == Program::Broker)?, now);
-    let (fault, line) = StartFault::read(&node.known.service.as_ref()?.log)?;
+    let log = &node.known.service.as_ref()?.log;
+    let Some(found) = LogText::of_start(log) else {
+        return Some(quoted(startup, log.last()?.as_str()));
+    };
     // A node logs on every start that it waits for the others.
-    let is_over = fault.waits() && node.known.others_run;
-    (!is_over).then(|| by_fault(startup, fault, line.as_str()))
+    let is_over = found.text.fault().waits() && node.known.others_run;
+    (!is_over).then(|| in_general(found.text, found.line.as_str()))
 }
 
-pub(super) fn by_fault(startup: Startup<'_>, fault: StartFault, error: &str) -> Diagnosis {
+/// What the text says without a look at the host.
+pub(super) fn in_general(text: LogText, error: &str) -> Diagnosis {
+    let fault = text.fault();
     let repair = match fault {
-        StartFault::Other => return quoted(startup, error),
         StartFault::Forgotten => Repair::Rejoin,
         StartFault::Cookie => Repair::AlignCookie,
         StartFault::Tables | StartFault::Leader => Repair::Wait,
@@ -105,11 +91,12 @@ pub(super) fn by_fault(startup: Startup<'_>, fault: StartFault, error: &str) -> 
         | StartFault::Release
         | StartFault::Config
         | StartFault::Protocol
-        | StartFault::Deprecated => Repair::Manual(fault.advice().to_owned()),
+        | StartFault::Deprecated
+        | StartFault::Other => Repair::Manual(text.remedy().to_owned()),
     };
     Diagnosis {
         fault,
-        sentence: fault.words().to_owned(),
+        sentence: text.meaning().to_owned(),
         evidence: Some(excerpt(error, "")),
         is_quoted: false,
         repair,
@@ -123,32 +110,81 @@ pub(super) fn recognise(
     failure: &Failure,
 ) -> Option<Diagnosis> {
     let errors = failure.errors.as_slice();
-    if let Some(diagnosis) = boot::recognise(startup, host, failure) {
-        return Some(diagnosis);
-    }
-    SIGNS.iter().find_map(|(signs, judge)| {
-        let (error, sign) = errors.iter().find_map(|error| {
-            let lower = error.as_str().to_ascii_lowercase();
-            Some((
-                error.as_str(),
-                signs.iter().find(|it| lower.contains(**it))?,
-            ))
-        })?;
+    let all = LogText::all_in(errors, &[Scope::Start, Scope::Boot]);
+    // Any step of a boot can fail on a file that it may not use, and that is then the cause.
+    let is_own_boot_error = startup.program == Program::Broker
+        && !failure.is_after_boot()
+        && all.iter().all(|found| found.text != LogText::FileDenied);
+    for found in all {
+        if found.text.has_scope(Scope::Boot) && !is_own_boot_error {
+            continue;
+        }
         let attempt = Attempt {
             startup,
             host,
             errors,
-            error,
+            error: found.line.as_str(),
         };
-        let (judged, evidence) = (judge(attempt), Some(excerpt(error, sign)));
+        let Some(judged) = judge(found, attempt) else {
+            continue;
+        };
+        let evidence = Some(excerpt(attempt.error, found.sign));
         // What a running program complained of need not stop its next start.
-        Some(
-            if failure.is_after_boot() && judged.fault != StartFault::DiskFull {
-                ended("it ended after an error", evidence)
-            } else {
-                Diagnosis { evidence, ..judged }
-            },
-        )
+        if failure.is_after_boot() && found.text != LogText::DiskFull {
+            return Some(ended("it ended after an error", evidence));
+        }
+        return Some(Diagnosis { evidence, ..judged });
+    }
+    None
+}
+
+/// `None` if the host shows that the text has another meaning here.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others are errors of a broker's boot"
+)]
+fn judge(found: FoundText<'_>, attempt: Attempt<'_>) -> Option<Diagnosis> {
+    Some(match found.text {
+        LogText::DiskFull => disk_full(attempt),
+        LogText::NoDescriptors => descriptors(attempt),
+        LogText::NameTaken => name_taken(attempt),
+        LogText::PortTaken => port_taken(attempt),
+        LogText::ForeignAddress => foreign_address(attempt),
+        LogText::OwnEpmdFails => unresolved(attempt),
+        LogText::BrokerFiles => broker_files(attempt),
+        LogText::FrontFiles => front_files(attempt),
+        LogText::CookieFile => cookie_file(attempt),
+        LogText::FileDenied | LogText::AccessDenied => denied(attempt),
+        LogText::FileDamaged => damaged(attempt),
+        // A plugin can fail in the same words, and then `last_resort` names it.
+        LogText::OtherErlang if attempt.host.blamed.is_some() => return None,
+        // That service may answer the next time.
+        LogText::KubernetesForbids | LogText::KubernetesFails => {
+            in_general(found.text, attempt.error)
+        }
+        _ => attempt.until_changed(boot::diagnose(found, attempt.host)),
+    })
+}
+
+/// For a broker's error that several faults share, or that has no words of its own.
+pub(super) fn last_resort(
+    startup: Startup<'_>,
+    host: &Inspection,
+    failure: &Failure,
+) -> Option<Diagnosis> {
+    if startup.program != Program::Broker {
+        return None;
+    }
+    let Some(found) = LogText::all_in(&failure.errors, &[Scope::LastResort])
+        .into_iter()
+        .next()
+    else {
+        return boot::culprit(host, failure);
+    };
+    let error = found.line.as_str();
+    Some(Diagnosis {
+        evidence: Some(excerpt(error, found.sign)),
+        ..in_general(found.text, error)
     })
 }
 
@@ -164,15 +200,16 @@ fn unrecognised(startup: Startup<'_>, host: &Inspection, failure: &Failure) -> O
         return Some(ended("it ended after an error", Some(error)));
     }
     // The log of a member that was stopped since is read only here.
-    let own = failure.errors.get(..1).and_then(StartFault::read);
+    let own = failure.errors.get(..1).and_then(LogText::of_start);
     // Many errors mention Khepri or a leader in passing.
-    let is_telling = |fault: StartFault| {
-        fault != StartFault::Other && (fault != StartFault::Leader || error.contains("timeout"))
+    let is_telling = |text: LogText| {
+        startup.program == Program::Broker
+            && (text != LogText::AwaitsLeader || error.contains("timeout"))
     };
-    let diagnosis = match own.filter(|_| startup.program == Program::Broker) {
-        Some((fault, _)) if is_telling(fault) => by_fault(startup, fault, error),
+    let diagnosis = match own {
+        Some(found) if is_telling(found.text) => in_general(found.text, error),
         Some(_) | None => {
-            boot::culprit(startup, host, failure).unwrap_or_else(|| quoted(startup, error))
+            last_resort(startup, host, failure).unwrap_or_else(|| quoted(startup, error))
         }
     };
     // Whether the others would still turn it away shows only at its next start.
@@ -201,7 +238,7 @@ fn quoted(startup: Startup<'_>, error: &str) -> Diagnosis {
     Diagnosis {
         evidence: Some(excerpt(error, "")),
         is_quoted: true,
-        ..Diagnosis::manual(StartFault::Other, sentence, step).suspected()
+        ..Diagnosis::manual(StartFault::Other, sentence, step).uncertain()
     }
 }
 
@@ -248,7 +285,7 @@ impl Attempt<'_> {
 }
 
 fn disk_full(attempt: Attempt<'_>) -> Diagnosis {
-    let general = by_fault(attempt.startup, StartFault::DiskFull, attempt.error);
+    let general = in_general(LogText::DiskFull, attempt.error);
     let spaces = &attempt.host.spaces;
     match spaces.iter().find(|it| it.is_short()) {
         Some(space) => obstacles::full(space),
@@ -264,12 +301,12 @@ fn descriptors(attempt: Attempt<'_>) -> Diagnosis {
         "raise `LimitNOFILE` with `systemctl edit {}`",
         attempt.startup.service()
     );
-    let sentence = format!("it cannot get enough file descriptors{limit}");
+    let sentence = format!("{}{limit}", LogText::NoDescriptors.meaning());
     attempt.until_changed(Diagnosis::manual(StartFault::Other, sentence, step))
 }
 
 fn name_taken(attempt: Attempt<'_>) -> Diagnosis {
-    let general = by_fault(attempt.startup, StartFault::NameTaken, attempt.error);
+    let general = in_general(LogText::NameTaken, attempt.error);
     let Some(listeners) = &attempt.host.listeners else {
         return general;
     };
@@ -278,7 +315,7 @@ fn name_taken(attempt: Attempt<'_>) -> Diagnosis {
         Some(other) => Diagnosis::manual(
             StartFault::NameTaken,
             format!(
-                "an Erlang VM with its name runs outside its service, probably process {}",
+                "an Erlang VM with its name runs outside its service; process {} is such a VM",
                 other.process
             ),
             "run `rabbitmqctl shutdown`, which stops that VM cleanly",
@@ -288,7 +325,7 @@ fn name_taken(attempt: Attempt<'_>) -> Diagnosis {
 }
 
 fn port_taken(attempt: Attempt<'_>) -> Diagnosis {
-    let general = by_fault(attempt.startup, StartFault::PortTaken, attempt.error);
+    let general = in_general(LogText::PortTaken, attempt.error);
     let Some(listeners) = &attempt.host.listeners else {
         return general;
     };
@@ -316,9 +353,9 @@ fn port_taken(attempt: Attempt<'_>) -> Diagnosis {
 }
 
 fn foreign_address(attempt: Attempt<'_>) -> Diagnosis {
-    let sentence = "it is set to listen on an address that its host does not have";
+    let sentence = LogText::ForeignAddress.meaning();
     let step = if attempt.startup.program == Program::Broker {
-        "correct the address under `listeners` in rabbitmq.conf; `ip -br address` lists the host's"
+        LogText::ForeignAddress.remedy()
     } else {
         "run `sysctl -w net.ipv4.ip_nonlocal_bind=1` if that is the VIP, and keep it in \
          /etc/sysctl.d; otherwise correct the `bind` line"
@@ -369,7 +406,7 @@ fn broker_files(attempt: Attempt<'_>) -> Diagnosis {
     }
     let is_reason = |it: &&Shown| it.raw().starts_with("- ") || it.raw().contains(" invalid, ");
     let reason = attempt.errors.iter().find(is_reason);
-    let mut diagnosis = by_fault(attempt.startup, StartFault::Config, attempt.error);
+    let mut diagnosis = in_general(LogText::BrokerFiles, attempt.error);
     if let Some(reason) = reason {
         let reason = excerpt(reason.as_str().trim_start_matches("- "), "");
         diagnosis.sentence = format!("{}: {reason}", diagnosis.sentence);
@@ -399,8 +436,8 @@ fn front_files(attempt: Attempt<'_>) -> Diagnosis {
 fn cookie_file(attempt: Attempt<'_>) -> Diagnosis {
     let diagnosis = Diagnosis::manual(
         StartFault::Other,
-        "Erlang rejects its cookie file",
-        "give .erlang.cookie the cluster's cookie, the broker's user as its owner, and mode 400",
+        LogText::CookieFile.meaning(),
+        LogText::CookieFile.remedy(),
     );
     if attempt.host.cookie.is_some() {
         return diagnosis.gone();

@@ -149,7 +149,7 @@ fn rejected_file(inspection: &Inspection, rejection: &RejectedSetting) -> Diagno
         RejectionKind::Combination => {
             let sentence = format!("RabbitMQ rejects the settings for `{key}` in {place}");
             let step = format!("correct the settings for `{key}` in {place}");
-            return Diagnosis::manual(StartFault::Config, sentence, step).suspected();
+            return Diagnosis::manual(StartFault::Config, sentence, step).uncertain();
         }
         RejectionKind::Value if !reason.is_empty() => {
             let sentence = format!("`{key}` on {place} is invalid: {reason}");
@@ -261,7 +261,7 @@ pub(super) fn stale_name(startup: Startup<'_>, inspection: &Inspection) -> Optio
     };
     let sentence = format!("its host resolves its own name {name} to {found}, and not to {right}");
     let step = format!("give {name} {right} in /etc/hosts, or in DNS");
-    Some(Diagnosis::manual(StartFault::Other, sentence, step).suspected())
+    Some(Diagnosis::manual(StartFault::Other, sentence, step).uncertain())
 }
 
 /// No owner or mode matters on such a file system.

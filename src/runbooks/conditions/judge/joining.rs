@@ -3,6 +3,8 @@
 
 use super::disk::{cookie_shared, own_word};
 use crate::prelude::*;
+use rmqtop_model::FoundText;
+use rmqtop_model::LogText;
 use rmqtop_model::{Found, Met, NodeStatus, StartFault};
 
 /// The report of the joining node about itself, or why it is missing.
@@ -307,11 +309,14 @@ pub(crate) fn curable(target: Target<'_>) -> Judgement {
     }
     let services = model.service(&target.host.name, now);
     let log = services.map_or(&[][..], |services| &services.start_log);
-    let Some((fault, line)) = StartFault::read(log) else {
-        return warning("the node's log does not say why it does not boot");
+    let Some(FoundText { text, line, .. }) = LogText::of_start(log) else {
+        return warning(log.last().map_or_else(
+            || "the node's log does not say why it does not boot".to_owned(),
+            |line| format!("its log has an error: {line}"),
+        ));
     };
-    let words = format!("{}: {line}", fault.words());
-    match fault {
+    let words = format!("{}: {line}", text.meaning());
+    match text.fault() {
         StartFault::Forgotten => yes(words),
         StartFault::Tables | StartFault::Leader
             if target
@@ -331,6 +336,6 @@ pub(crate) fn curable(target: Target<'_>) -> Judgement {
         | StartFault::Release
         | StartFault::Deprecated
         | StartFault::Protocol
-        | StartFault::Config => no(words).instead(fault.advice()),
+        | StartFault::Config => no(words).instead(text.remedy()),
     }
 }

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const RECENT: &str = "lengths_age=600&lengths_incr=10&msg_rates_age=600&msg_rates_incr=10&data_rates_age=600&data_rates_incr=10";
+const RECEIVED: &str = "data_rates_age=600&data_rates_incr=10";
 const HOUR: &str = "lengths_age=3600&lengths_incr=60&msg_rates_age=3600&msg_rates_incr=60";
 const SAMPLES: &str = "name,type,reductions_details.samples,messages_details.samples,messages_ready_details.samples,messages_unacknowledged_details.samples,\
     message_stats.publish_details.samples,message_stats.deliver_get_details.samples,\
@@ -183,7 +184,10 @@ pub(super) async fn client(
     connection: Shown,
     user: Option<Shown>,
 ) -> ConsumingClient {
-    let path = format!("connections/{}?columns={CLIENT}", encoded(connection.raw()));
+    let path = format!(
+        "connections/{}?{RECEIVED}&columns={CLIENT},timeout,recv_oct_details.samples",
+        encoded(connection.raw())
+    );
     let row = Box::pin(member.object(&path)).await.unwrap_or_default();
     ConsumingClient {
         connection,

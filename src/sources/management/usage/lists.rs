@@ -20,7 +20,7 @@ const CONNECTIONS: &str = "connections?columns=name,node,vhost,user,protocol,cha
     client_properties.platform,client_properties.version,recv_oct,recv_oct_details.rate,send_oct_details.rate";
 const CHANNELS: &str = "channels?columns=connection_details.name,consumer_count,messages_uncommitted,\
     messages_unacknowledged,prefetch_count,global_prefetch_count,message_stats.publish,message_stats.deliver";
-const QUEUES: &str = "queues?columns=vhost,name,node,messages,messages_unacknowledged,message_bytes,message_bytes_ram,memory,consumers";
+const QUEUES: &str = "queues?columns=vhost,name,type,node,messages,messages_unacknowledged,message_bytes,message_bytes_ram,memory,consumers";
 const EXCHANGES: &str = "exchanges?columns=vhost,name,message_stats.publish_in_details.rate,\
     message_stats.publish_out_details.rate&sort=message_stats.publish_out_details.rate&sort_reverse=true&page=1&page_size=20";
 /// A fan-out is wide from so many copies of each message on, and matters from so many copies a second.
@@ -136,7 +136,12 @@ fn queue(row: &Value) -> Option<Load> {
         vhost: VhostName(text_at(row, "/vhost")?),
         name: QueueName(text_at(row, "/name")?),
     };
-    let mut load = load(row, node_at(row, "node")?, owner);
+    // What a stream keeps is no backlog.
+    let mut counted = row.clone();
+    if row.get("type").is_some_and(|kind| kind == "stream") {
+        counted.as_object_mut()?.remove("messages");
+    }
+    let mut load = load(&counted, node_at(row, "node")?, owner);
     load.memory = count_at(row, "/memory")
         .map(|own| own.saturating_add(count_at(row, "/message_bytes_ram").unwrap_or(0)));
     load.figures.add(Figure::Queues, 1.0);

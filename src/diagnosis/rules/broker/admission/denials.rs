@@ -2,7 +2,8 @@
 //! S14 (permissions) and S16 (expired certificates that no file shows).
 
 use super::grant;
-use crate::causes::cause::{Cause, NextStep, Proof};
+use crate::causes::cause::NextStep;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{on_cluster, on_member};
@@ -88,7 +89,14 @@ pub(crate) fn explain(model: &Model, ongoing: &Ongoing<'_>, now: Moment) -> Opti
     let finding = finding(model, host, denial, now)?
         .in_vhosts(denial.reason.vhost())
         .touching(denial.reason.user().cloned().map(Thing::User));
+    // A limit is a state, and says more than the refusals at it.
+    let title = if finding.rule == Rule::S11 {
+        finding.title.clone()
+    } else {
+        format!("{}; {}", finding.title, count(denial.count, "time"))
+    };
     Some(Finding {
+        title,
         span: ongoing.span(now),
         ..finding
     })
@@ -168,7 +176,7 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Opt
                 "correct the client's login, or set the password with {}",
                 change
             );
-            let cause = "its password is old or wrong, or the user does not exist";
+            let cause = Fact::InvalidCredentials;
             login(model, user, cause, next)
         }
         DenialReason::Loopback(user) => {
@@ -176,7 +184,7 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Opt
                 "give the client its own user: {}",
                 step(set_user("NAME"), "add_user NAME")
             );
-            let cause = "this user may only connect from the broker's own host";
+            let cause = Fact::LoopbackUser;
             login(model, user, cause, next)
         }
         DenialReason::Vhost(user, vhost) => shut_out(host, user, vhost),
@@ -184,7 +192,7 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Opt
             too_narrow(model, host, (user, vhost), &denial.line, now)
         }
         DenialReason::NoVhost(vhost) => {
-            let title = format!("clients keep being refused: there is no virtual host {vhost}");
+            let title = format!("clients were refused: there is no virtual host {vhost}");
             let add = step(
                 Remedy::answering(Runbook::VhostCreate, [("name", vhost.0.raw())]),
                 &format!("add_vhost {}", word(&vhost.0)),
@@ -235,7 +243,7 @@ fn critical(rule: Rule, title: String, next: impl Into<NextStep>) -> Finding {
 
 /// S14 for a user.
 fn forbidden(user: &Shown, lack: &str) -> Finding {
-    let title = format!("the user {user} keeps being refused: {lack}");
+    let title = format!("the user {user} was refused: {lack}");
     Finding::new(Rule::S14, Severity::Critical, Subject::Clients, title).case(user)
 }
 
@@ -253,7 +261,7 @@ fn channels(model: &Model, host: &HostEntry, user: Option<&Shown>, limit: u64) -
             format!("`channel_max_per_node = {higher}` in its rabbitmq.conf, and a restart"),
         ),
     };
-    let title = format!("new channels are refused: {whose} has reached its limit of {limit}");
+    let title = format!("new channels were refused: {whose} has reached its limit of {limit}");
     let next = format!(
         "restart the client that leaks channels ({}), or raise the limit: {raise}",
         model.aim.quoted(Rmqtop::Connections)
@@ -262,9 +270,9 @@ fn channels(model: &Model, host: &HostEntry, user: Option<&Shown>, limit: u64) -
 }
 
 /// S10. Somebody who guesses passwords harms no client, and must not raise the highest alert.
-fn login(model: &Model, user: &Shown, cause: &str, next: impl Into<NextStep>) -> Finding {
-    let title = format!("the brokers keep refusing the login of {user}");
-    let cause = Cause::proved(Proof::Log, cause);
+fn login(model: &Model, user: &Shown, cause: Fact, next: impl Into<NextStep>) -> Finding {
+    let title = format!("the brokers refused the login of {user}");
+
     Finding::new(Rule::S10, Severity::Warning, model.subject(), title)
         .case(user)
         .causes([cause])
@@ -328,7 +336,7 @@ fn handshakes(model: &Model, host: &HostEntry, reason: &DenialReason) -> Finding
         ));
         ("clients reject a broker certificate as expired", next)
     };
-    let title = format!("TLS handshakes keep failing: {what}");
+    let title = format!("TLS handshakes failed: {what}");
     Finding::new(Rule::S16, Severity::Warning, Subject::Clients, title)
         .causes([next])
         .follows(Root::new(Rule::S7, model.subject()))

@@ -1,6 +1,7 @@
 //! Owns S15: a member has no file descriptor left for a new client. Its management API needs descriptors too,
 //! so the evidence comes from its host.
 
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
@@ -84,14 +85,17 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let user = holder(model, node, now).or(of_log.map(|(held, user)| (user, *held)));
         let cause = user
             .filter(|(_, held)| short.is_due_to(*held))
-            .map(|(user, held)| format!("the user {user} holds {held} connections"));
+            .map(|(user, held)| Fact::HoldsConnections {
+                user: user.clone(),
+                connections: held,
+            });
         let subject = Subject::Node(node.clone());
         let finding = Finding::new(Rule::S15, Severity::Critical, subject, title)
             .evidence([figures])
             .evidence(holder::on_node(model, node, now).map(|holder| holder.to_string()))
             .evidence((!peers.is_empty()).then(|| format!("sockets: {}", some(peers))))
             .evidence(logged.map(|line| format!("its log: {line}")))
-            .proved_by(SourceKind::Admission, cause);
+            .causes(cause);
         let repair = |finding| repaired(model, host, node, short, now, finding);
         Some(admission::remedied(model, node, now, finding, repair))
     });

@@ -2,12 +2,14 @@
 //! Something is the cause only if it is large, and the alarm would end without it.
 
 use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
+use crate::causes::fact::QueueSize;
 use crate::findings::finding::Finding;
 use crate::rules::broker::{alarm, hogs};
 use crate::rules::flow::drain::{needs_permission, on_queue};
 use rmqtop_commands::shell::argv::quoted;
 use rmqtop_model::text::format::bytes;
-use rmqtop_model::text::words::{and, count, some};
+use rmqtop_model::text::words::{and, some};
 use rmqtop_model::{
     Aim, Alarm, AlarmResource, DataSpace, Model, Moment, NodeName, Ordered, QueueFlow, QueueType,
     Rmqtop, SourceKind, UsageRow,
@@ -105,21 +107,14 @@ impl<'a> Sizes<'a> {
             .filter(move |(_, size)| *size > least)
     }
 
-    fn words(&self) -> String {
-        and(self.largest().map(|(queue, size)| {
-            let messages = count(queue.figures.messages.unwrap_or(0), "message");
-            let unread = if queue.figures.consumers == Some(0) {
-                ", no consumer"
-            } else {
-                ""
-            };
-            format!(
-                "{} in vhost {} ({}, {messages}{unread})",
-                queue.name,
-                queue.vhost,
-                bytes(*size)
-            )
-        }))
+    fn named(&self) -> Vec<QueueSize> {
+        let named = self.largest().map(|(queue, size)| QueueSize {
+            label: format!("{} in vhost {}", queue.name, queue.vhost),
+            size: *size,
+            messages: queue.figures.messages.unwrap_or(0),
+            is_unread: queue.figures.consumers == Some(0),
+        });
+        named.collect()
     }
 
     fn remedy(&self, model: &Model) -> Option<Advice> {
@@ -171,20 +166,14 @@ pub(super) fn named(finding: Finding, model: &Model, alarm: &Alarm, now: Moment)
         .also_about(client.map(|row| row.subject.clone()))
 }
 
-/// The application without which a memory alarm would end.
+/// The application that holds a good part of the memory during an alarm.
 fn largest_client<'a>(model: &'a Model, alarm: &'a Alarm, now: Moment) -> Option<&'a UsageRow> {
     let stats = model
         .node(&alarm.node, now)
         .stats
         .filter(|_| alarm.resource == AlarmResource::Memory)?;
-    let (used, limit) = stats.memory_used.zip(stats.memory_limit)?;
-    hogs::largest(
-        model,
-        &alarm.node,
-        (used / 6).max(used.saturating_sub(limit)),
-        now,
-    )
-    .filter(|row| row.is_application())
+    hogs::largest(model, &alarm.node, stats.memory_used? / 6, now)
+        .filter(|row| row.is_application())
 }
 
 type Found = (Vec<String>, Option<Cause>);
@@ -231,12 +220,20 @@ fn memory(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
     // An idle member already spends a third on code, and a quarter on other processes.
     let is_other = other > in_queues && other > in_use / 5 * 2;
     let cause = if is_other && ends_alarm(other) {
-        Some(Cause::proved(SourceKind::Flow, format!("{what} take {}", bytes(other))).then(step))
+        Some(
+            Fact::MemoryPart {
+                part: what,
+                size: other,
+            }
+            .then(step),
+        )
     } else if in_queues > in_use / 6 && ends_alarm(in_queues) {
-        let words = format!("messages fill its memory: {}", queues.words());
-        queues
-            .remedy(model)
-            .map(|step| Cause::proved(SourceKind::Flow, words).then(step))
+        queues.remedy(model).map(|step| {
+            Fact::MessagesFillMemory {
+                queues: queues.named(),
+            }
+            .then(step)
+        })
     } else {
         None
     };
@@ -262,11 +259,10 @@ fn longest_stream(model: &Model, queues: &Sizes<'_>) -> Option<Cause> {
         "its data directory is large, and the longest stream is {}",
         stream.name
     );
-    let wrong_if = "the folder `stream` in its data directory is small";
-    Some(
-        Cause::suspected(sign, "streams keep what was read", wrong_if)
-            .then(retention(model, stream)),
-    )
+    Some(Cause::unexplained(sign).then(advice!(
+        "if the folder `stream` in it takes the space, {}",
+        retention(model, stream)
+    )))
 }
 
 fn disk(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
@@ -292,33 +288,26 @@ fn disk(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
         format!(", its data directory {}", bytes(size))
     });
     evidence.push(format!("its queues hold {}{data}", bytes(in_queues)));
-    let in_messages = format!("messages fill its disk: {}", queues.words());
+
     let has_grown = queues.largest().any(|(queue, _)| has_doubled(queue));
     let cause = if let Some((path, _)) = files.first()
         && in_files > in_queues.max(in_data.unwrap_or(0) / 2)
         && ends_alarm(in_files)
     {
-        let names = files
-            .iter()
-            .map(|(path, size)| format!("{path} ({})", bytes(*size)));
         let host = view
             .host
             .map_or_else(|| node.host_part(), |host| host.name.as_str());
-        let words = format!("other files fill its disk: {}", and(names));
-        Some(Cause::proved(SourceKind::DataSpace, words).then(format!(
-            "move or delete them on {host}; if a program still writes to one, `truncate -s 0 {}`",
-            quoted(path.raw())
-        )))
+
+        Some(Fact::FilesFillDisk { files: files.to_vec() }.then(format!("move or delete them on {host}; if a program still writes to one, `truncate -s 0 {}`", quoted(path.raw()))))
     } else if ends_alarm(in_queues) && in_queues >= decline / 4 && decline > 0 && has_grown {
-        queues
-            .remedy(model)
-            .map(|step| Cause::proved(SourceKind::Flow, in_messages).then(step))
+        queues.remedy(model).map(|step| {
+            Fact::MessagesFillDisk {
+                queues: queues.named(),
+            }
+            .then(step)
+        })
     } else if ends_alarm(in_queues) && in_queues >= (limit / 2).max(decline / 4) {
-        let cause = Cause::suspected(
-            format!("its queues hold {}", bytes(in_queues)),
-            in_messages,
-            "`du` shows more outside its data directory",
-        );
+        let cause = Cause::unexplained(format!("its largest queues are {}", and(queues.named())));
         queues.remedy(model).map(|step| cause.then(step))
     } else {
         let is_in_data =

@@ -27,16 +27,11 @@ pub(crate) fn root(model: &Model, host: &HostEntry, now: Moment) -> Option<Root>
 /// No runbook helps: each needs an answer from the host.
 pub(super) fn finding(node: &NodeView<'_>, host: &HostName) -> Finding {
     let title = format!("the host {host} hangs: its programs accept connections but do not answer");
-    let cause = Cause::suspected(
-        "several of its programs hang at once",
-        "the machine is frozen, swapping, or waiting for its disk",
-        "commands run promptly on its console",
-    );
+
     let next = format!("look at the console of {host}, or reset it if that is dead too");
     Finding::new(Rule::N1, Severity::Critical, node.subject(), title)
         .evidence(node.evidence.iter().cloned())
-        .causes([cause])
-        .step(next)
+        .causes([Cause::not_known(next)])
 }
 
 /// N1 for a mute member that may as well be overloaded: its host was not read, and is slow itself or

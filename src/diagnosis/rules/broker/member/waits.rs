@@ -1,16 +1,19 @@
 //! Owns the names of the members that a starting node waits for (rule D8, reported as N1).
 
+use rmqtop_model::Diagnosis;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{MetadataStore, Model, Moment, NodeName, NodeState, NodeView, StartFault};
 
-/// Why the start of `node` fails or waits, with the members that it waits for if they are known.
+/// Why the start of `node` waits, with the members that it waits for if they are known.
 ///
 /// Its log is no help: Mnesia's timeout lists all members, whether they run or not.
-pub(super) fn words(model: &Model, node: &NodeView<'_>, fault: StartFault, now: Moment) -> String {
-    let words = fault.words();
-    if !fault.waits() {
-        return words.to_owned();
-    }
+pub(super) fn words(
+    model: &Model,
+    node: &NodeView<'_>,
+    diagnosis: &Diagnosis,
+    now: Moment,
+) -> String {
+    let (fault, words) = (diagnosis.fault, diagnosis.sentence.as_str());
     let nodes = model.nodes(now);
     let others = nodes
         .iter()

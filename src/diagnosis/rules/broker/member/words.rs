@@ -4,17 +4,19 @@
 use super::remedy::{answer, diagnosis, is_first_restart, is_forgotten};
 use super::{frozen, waits};
 use crate::causes::cause::{Cause, NextStep, Why};
+use crate::causes::fact::Fact;
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
 use crate::remedies::remedy::Remedy;
 use crate::rules::Rule;
 use crate::rules::broker::admission;
-use crate::rules::sources::silent::plugin_off;
+use rmqtop_model::LogText;
+
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
-    Access, BrokerService, ChangeKind, FailureKind, MemberEvidence, MetadataStore, Model, Moment,
-    NodeState, NodeView, Repair, Response, ServiceName, ServiceNames, SilentHosts, SourceFailure,
-    SourceKind, StartFault, StateRule, Switch, TlsFault, UnitState,
+    Access, BrokerService, FailureKind, MemberEvidence, Model, Moment, NodeState, NodeView, Repair,
+    Response, ServiceName, ServiceNames, SilentHosts, SourceFailure, StateRule, TlsFault,
+    UnitState,
 };
 use std::time::Duration;
 
@@ -35,7 +37,7 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     let diagnosed = diagnosis(model, node, now);
     let diagnosis = diagnosed.as_ref().map(|(_, it)| it);
     let why = diagnosis.map(|it| match it.repair {
-        Repair::Wait => waits::words(model, node, it.fault, now),
+        Repair::Wait => waits::words(model, node, it, now),
         Repair::Manual(_)
         | Repair::Rejoin
         | Repair::AlignCookie
@@ -48,13 +50,13 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     let mut finding = Finding::new(Rule::N1, severity, node.subject(), title)
         .case(node.state.words())
         .evidence(node.evidence.iter().filter(is_new).cloned())
-        .causes(causes(model, node, now));
+        .causes(causes(node));
     let fault = node.known.door_fault.as_ref();
     finding.blames_certificate = fault.is_some_and(SourceFailure::is_of_lapse);
     let left = model
         .changes
         .of_member(&node.name)
-        .filter(|change| matches!(change.kind, ChangeKind::Off(Switch::Member(_))));
+        .filter(|change| change.kind.is_departure());
     finding.span.began = left
         .map(|change| change.at)
         .or_else(|| checks_failed_at(model, node, now));
@@ -214,7 +216,7 @@ fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
             and(up),
             if up.len() == 1 { "sees" } else { "see" },
             and(down),
-            if down.len() == 1 { "does" } else { "do" },
+            if down.len() == 1 { "does" } else { "do" }
         );
         (Severity::Unknown, title)
     } else {
@@ -255,31 +257,25 @@ fn door(node: &NodeView<'_>, host: &str) -> String {
 
 /// The causes supported by evidence, most certain first. If there are none, says so and suggests
 /// what to check next.
-fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<Cause> {
+fn causes(node: &NodeView<'_>) -> Vec<Cause> {
     let host = node.host.map_or("its host", |host| host.name.as_str());
     match node.state {
         NodeState::AppStopped | NodeState::Down if has_left(node) => {
-            vec![Cause::proved(
-                SourceKind::Management,
-                format!(
-                    "it was forgotten, or never joined: {}",
-                    MemberEvidence::UNLISTED
-                ),
-            )]
+            vec![Fact::Unlisted.into()]
         }
         NodeState::AppStopped => {
-            let log = || Cause::not_known(format!("the end of the log of {} on {host}", node.name));
-            vec![paused(model, now).unwrap_or_else(log)]
+            vec![Cause::not_known(format!(
+                "the end of the log of {} on {host}",
+                node.name
+            ))]
         }
         NodeState::Down => vec![down(node, host)],
-        NodeState::Unreachable => vec![unreachable(node, host)],
+        NodeState::Unreachable => vec![unreachable(node)],
         NodeState::NotRunning => vec![unseen(node, host)],
         NodeState::Starting | NodeState::Restarting if is_forgotten(node) => {
-            let why = "no other member lists it: it was forgotten or reset, and is waiting for a \
-                cluster it does not belong to";
             vec![
-                Cause::proved(SourceKind::Management, why),
-                NextStep::from(StartFault::Forgotten.advice()).into(),
+                Fact::WaitsForFormerCluster.into(),
+                NextStep::from(LogText::Forgotten.remedy()).into(),
             ]
         }
         NodeState::Running | NodeState::Starting | NodeState::Hung => Vec::new(),
@@ -287,15 +283,15 @@ fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<Cause> {
             let life = node.known.service.as_ref().and_then(|it| it.life.as_ref());
             let exit = life.and_then(|life| life.exit.as_ref());
             let why = exit.map_or(Why::NotKnown(None), |exit| {
-                Why::Proved(
-                    SourceKind::Services.into(),
-                    format!("its process {}", exit.words()),
-                )
+                Why::Fact(Fact::Exited {
+                    noun: "process",
+                    exit: exit.clone(),
+                })
             });
             let log = asks(node, ServiceNames::log_of);
             vec![Cause::from(why).then(format!("{log} on {host}"))]
         }
-        NodeState::Unknown => of_unknown(model, node, host, now),
+        NodeState::Unknown => of_unknown(node, host),
     }
 }
 
@@ -309,24 +305,6 @@ fn asks(node: &NodeView<'_>, command: fn(&ServiceNames, &ServiceName) -> String)
     let usual = ServiceNames::default();
     let services = node.host.map_or(&usual, |host| &host.services);
     command(services, &services.broker)
-}
-
-/// A member that sees no majority may stop its own app (`pause_minority`, Mnesia).
-fn paused(model: &Model, now: Moment) -> Option<Cause> {
-    let nodes = model.nodes(now);
-    let running = nodes
-        .iter()
-        .filter(|node| node.state == NodeState::Running)
-        .count();
-    let lost = running * 2 <= nodes.len();
-    let is_mnesia = model.capability(now).store == Some(MetadataStore::Mnesia);
-    (lost && is_mnesia).then(|| {
-        Cause::suspected(
-            "no majority is running",
-            "with pause_minority a member then stops its own app, and starts it again when the others are back",
-            "its log does not mention a minority",
-        )
-    })
 }
 
 /// The word for what runs the node: "service" or "container".
@@ -343,30 +321,22 @@ fn down(node: &NodeView<'_>, host: &str) -> Cause {
     let exit = life.and_then(|life| life.exit.as_ref());
     // Container engines have no failed state; they report only how a container exited.
     if let Some(exit) = exit.filter(|_| result != "success" && noun(node) == "container") {
-        return Cause::proved(
-            SourceKind::Services,
-            format!("its container {}", exit.words()),
-        )
+        return Fact::Exited {
+            noun: "container",
+            exit: exit.clone(),
+        }
         .then(log());
     }
     match service.and_then(|service| service.unit.as_ref()) {
-        Some(UnitState::Inactive) if matches!(result, "" | "success") => Cause::proved(
-            SourceKind::Services,
-            format!("its {} was stopped", noun(node)),
-        ),
-        Some(UnitState::Failed) if result == "start-limit-hit" => Cause::proved(
-            SourceKind::Services,
-            "it was restarted too often and systemd gave up",
-        )
-        .then(log()),
-        Some(UnitState::Failed) => {
-            let how = exit.map_or_else(|| result.to_owned(), |exit| format!("it {}", exit.words()));
-            Cause::proved(SourceKind::Services, format!("its service failed: {how}"))
+        Some(UnitState::Inactive) if matches!(result, "" | "success") => {
+            Fact::Stopped { noun: noun(node) }.into()
         }
-        Some(UnitState::Deactivating) => Cause::proved(
-            SourceKind::Services,
-            format!("its {} is being stopped", noun(node)),
-        ),
+        Some(UnitState::Failed) if result == "start-limit-hit" => Fact::StartLimitHit.then(log()),
+        Some(UnitState::Failed) => Fact::ServiceFailed {
+            exit: exit.cloned(),
+        }
+        .into(),
+        Some(UnitState::Deactivating) => Fact::Stopping { noun: noun(node) }.into(),
         Some(unit) if unit.is_missing() => Cause::not_known(format!(
             "read its log on {host}, and start it as before: it has no service"
         )),
@@ -376,16 +346,12 @@ fn down(node: &NodeView<'_>, host: &str) -> Cause {
     }
 }
 
-fn unreachable(node: &NodeView<'_>, host: &str) -> Cause {
-    let wrong_if = format!("`ping` from here reaches {host}: then a firewall drops TCP");
-    if node.known.down.is_empty() {
-        return Why::NotKnown(Some("no other member has lost it so far".to_owned())).into();
-    }
-    Cause::suspected(
-        "the other members have lost it too",
-        format!("{host} is down, or cut off"),
-        wrong_if,
-    )
+fn unreachable(node: &NodeView<'_>) -> Cause {
+    Cause::unexplained(if node.known.down.is_empty() {
+        "no other member has lost it so far"
+    } else {
+        "the other members have lost it too"
+    })
 }
 
 fn unseen(node: &NodeView<'_>, host: &str) -> Cause {
@@ -404,32 +370,33 @@ fn unseen(node: &NodeView<'_>, host: &str) -> Cause {
     Cause::from(Why::NotKnown(Some(why))).then(format!("{status} on {host}"))
 }
 
-fn of_unknown(model: &Model, node: &NodeView<'_>, host: &str, now: Moment) -> Vec<Cause> {
+fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<Cause> {
     let fault = node.known.door_fault.as_ref();
-    let proved = |words: &str| Cause::proved(SourceKind::Management, words);
+
     let cause = match (node.known.door, fault.map(|failure| failure.kind)) {
-        _ if node.known.silence == SilentHosts::Everything => Why::NotKnown(Some(
-            "either this machine is cut off, or all hosts are down".to_owned(),
-        ))
-        .into(),
+        _ if node.known.silence == SilentHosts::Everything => {
+            Cause::not_known("check this machine's network, and then the hosts")
+        }
         (Response::Refused, _)
             if node.known.by_host(BrokerService::takes_clients)
                 || !node.known.served_by.is_empty() =>
         {
-            return Vec::from_iter(plugin_off(model, &node.name, now));
+            Cause::not_known(format!(
+                "see whether `rabbitmq-diagnostics listeners` on {host} shows the configured management `port`"
+            ))
         }
         (Response::Refused, _) => {
             let usual = ServiceNames::default();
             let services = node.host.map_or(&usual, |host| &host.services);
             Cause::not_known(format!("{} on {host}", services.tool("rabbitmqctl status")))
         }
-        (_, Some(FailureKind::Tls)) => {
-            proved(TlsFault::of(fault.map_or("", |failure| failure.message.as_str())).cause())
+        (_, Some(FailureKind::Tls)) => Fact::TlsFails {
+            fault: TlsFault::of(fault.map_or("", |failure| failure.message.as_str())),
         }
-        (_, Some(FailureKind::Forbidden)) => {
-            proved("the configured user lacks the tag `monitoring`")
+        .into(),
+        (_, Some(kind @ (FailureKind::Forbidden | FailureKind::Unauthorized))) => {
+            Fact::SourceFails { kind, is_api: true }.into()
         }
-        (_, Some(FailureKind::Unauthorized)) => proved("the configured user or password is wrong"),
         _ => return Vec::new(),
     };
     vec![cause]

@@ -1,14 +1,20 @@
 //! The cause of each obstacle in words, and the step that removes it. Used by `drain`.
 
-use crate::causes::cause::{Cause, NextStep, Proof, Why};
+use crate::causes::cause::{Cause, NextStep};
+use crate::causes::fact::Fact;
 use crate::remedies::{client_remedy, next};
-use rmqtop_model::text::format::{age, rate};
-use rmqtop_model::text::words::{and, count};
+use rmqtop_model::DeadLetter;
+use rmqtop_model::Keys;
+use rmqtop_model::QueueName;
+use rmqtop_model::Settings;
+use rmqtop_model::text::format::age;
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
     ConsumingClient, DrainObstacle, ErrorReason, IntoTree, MessageRates, Model, Moment, QueueFlow,
-    Repeats, Rmqtop, Shown, SourceKind, Undrained,
+    Repeats, Rmqtop, Shown, Undrained,
 };
 use rmqtop_runbooks::{Advice, Runbook, Suggestion, advice};
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -16,6 +22,10 @@ use std::time::Duration;
 const LONG_JOB: u64 = 20;
 /// A command that closes more connections is too long to read.
 const MOST_CLOSED: usize = 10;
+/// A consumer at work acknowledges something within this many seconds.
+const LONG_SILENCE: u64 = 60;
+/// The dead-letter routes of more queues are not followed.
+const MOST_SOURCES: usize = 50;
 
 pub(super) fn causes(model: &Model, found: &Undrained<'_>, now: Moment) -> Vec<Cause> {
     let queue = &*found.queue;
@@ -30,18 +40,12 @@ pub(super) fn causes(model: &Model, found: &Undrained<'_>, now: Moment) -> Vec<C
     match &found.obstacle {
         DrainObstacle::TurnedAway(error) => {
             let remedy = client_remedy::advice(error, &model.aim);
-            vec![Cause::proved(Proof::Log, error.describe()).then(remedy)]
+            vec![Fact::ClientErrors { account: error.describe() }.then(remedy)]
         }
-        DrainObstacle::NoConsumer => vec![absent(model, found, gap.as_deref())],
-        DrainObstacle::Holding | DrainObstacle::Hoarding if queue.clients().iter().any(|it| it.is_blocked) => vec![
-            Cause::proved(SourceKind::Flow, format!("{who} publishes on the same connection, so the alarm blocks its acknowledgements too"))
-                .then("end the alarm; then give publishing a connection of its own"),
-        ],
+        DrainObstacle::NoConsumer => vec![absent(model, found, gap.as_deref(), now)],
+        DrainObstacle::Holding | DrainObstacle::Hoarding if queue.clients().iter().any(|it| it.is_blocked) => vec![Fact::ConsumerBlocked { consumer: who }.then("end the alarm; then give publishing a connection of its own")],
         DrainObstacle::Holding => vec![holding(model, queue)],
-        DrainObstacle::Hoarding => vec![
-            Cause::proved(SourceKind::Flow, format!("{who} keeps taking messages, and does not acknowledge them"))
-            .then("make it acknowledge each message when it is done, and restart it; what it holds is delivered again"),
-        ],
+        DrainObstacle::Hoarding => vec![Fact::ConsumerHoards { consumer: who }.then("make it acknowledge each message when it is done, and restart it; what it holds is delivered again")],
         DrainObstacle::Loop(repeats) => looping(model, queue, *repeats, gap.as_deref(), now),
         DrainObstacle::Slow(pace) => vec![slow(model, queue, *pace)],
         DrainObstacle::Rework(pace) => vec![rework(&who, *pace, gap.as_deref())],
@@ -102,25 +106,25 @@ pub(crate) fn needs_permission(model: &Model) -> &'static str {
     }
 }
 
-fn absent(model: &Model, found: &Undrained<'_>, gap: Option<&str>) -> Cause {
+fn absent(model: &Model, found: &Undrained<'_>, gap: Option<&str>, now: Moment) -> Cause {
     let queue = &found.queue;
+    if let Some(cause) = of_dead_letters(model, queue, now) {
+        return cause;
+    }
     let if_it_runs = match gap {
         Some(gap) => format!("if it runs, restart it; if the broker turns it away, {gap}"),
         None => "if it runs, it has lost its subscription: restart it, and read its log".to_owned(),
     };
     let start = format!("start the application that consumes it; {if_it_runs}");
     if queue.was_consumed {
-        return Cause::proved(SourceKind::Flow, "no application consumes from it").then(start);
+        return Fact::NoConsumer.then(start);
     }
     let delete = advice!(
         "{}{}",
         on_queue(Runbook::QueueDelete, queue).run(&model.aim),
         needs_permission(model)
     );
-    let cause = Cause::proved(
-        SourceKind::Flow,
-        "no consumers, and no message finished so far",
-    );
+    let cause = Fact::NeverConsumed;
     cause.then(advice!("{start}; if nobody needs its messages, {}", delete))
 }
 
@@ -142,22 +146,19 @@ fn closing(model: &Model, queue: &QueueFlow) -> Option<Advice> {
 
 fn holding(model: &Model, queue: &QueueFlow) -> Cause {
     let who = consumers(model, queue);
-    let (sign, guess) = match queue.figures.unacknowledged.unwrap_or(0) {
-        0 => (
-            format!("{who} is subscribed, but takes no messages"),
-            "it hangs, or has paused",
-        ),
-        held => (
-            format!(
-                "{who} holds {} without acknowledging",
-                count(held, "message")
-            ),
-            "it hangs, or never acknowledges",
-        ),
+    let fact = match queue.figures.unacknowledged.unwrap_or(0) {
+        0 => Fact::ConsumerTakesNothing { consumer: who },
+        held => Fact::ConsumerHolds {
+            consumer: who,
+            held,
+        },
     };
+    if let Some(cause) = silent_client(model, queue.clients()) {
+        return cause;
+    }
     let close = closing(model, queue)
         .map(|close| advice!("; if it reconnects by itself, {} does the same", close));
-    Cause::suspected(sign, guess, "one message may take this long").then(advice!(
+    fact.then(advice!(
         "restart that application, which requeues what it holds{}; if it then sticks again, make \
          it reject, without requeueing, each message that it cannot process",
         close.unwrap_or_default()
@@ -184,33 +185,22 @@ fn looping(
     );
     let every = age(Duration::from_secs(repeats.gap));
     if repeats.gap >= LONG_JOB && is_dropped(model, queue, now) {
-        let seen = format!(
-            "{who} loses its connection about every {every}, before it has finished a message"
-        );
-        return vec![Cause::proved(Proof::Log, seen).then(advice!(
+        return vec![Fact::ConsumerDropped { consumer: who, every: Duration::from_secs(repeats.gap) }.then(advice!(
             "give it a heartbeat below the idle timeout of every proxy on its way, or raise that \
              (`timeout client` and `timeout server` in HAProxy); if its process dies on this \
              message, {}",
             aside
         ))];
     }
-    if let Some(cause) = timed_out(queue, &who, repeats) {
+    if let Some(cause) = timed_out(queue, repeats) {
         return vec![cause];
     }
     if let Some(gap) = gap.filter(|_| repeats.gap >= LONG_JOB) {
-        let seen = format!(
-            "a message comes back about every {every}: {who} fails on it, or is cut off by \
-             missed heartbeats, a consumer timeout or a proxy's idle timeout"
-        );
+        let seen = format!("a message comes back to {who} about every {every}");
         let step = advice!("{gap}; if it has none, {}", aside);
-        return vec![Cause::from(Why::NotKnown(Some(seen))).then(step)];
+        return vec![Cause::unexplained(seen).then(step)];
     }
-    let cause = Cause::proved(
-        SourceKind::Flow,
-        format!(
-            "a redelivery loop: {who} fails on a message, and requeues it or loses its channel"
-        ),
-    );
+    let cause = Fact::Redelivers { consumer: who };
     let aside = if repeats.gap >= LONG_JOB {
         advice!(
             "{}; if it is cut off during long jobs, keep its heartbeat below the idle timeout of \
@@ -237,13 +227,16 @@ fn keep_out(model: &Model, queue: &QueueFlow) -> Option<Cause> {
         let command = Runbook::ConnectionLimit.command().word(most);
         command.option("user", user.raw()).run(&model.aim)
     };
-    Some(NextStep::from(format!(
-        "to stop it from here, with every other client of its user: {}, then {}; {} lets them in \
+    Some(
+        NextStep::from(format!(
+            "to stop it from here, with every other client of its user: {}, then {}; {} lets them in \
          again",
-        limit("0").words(),
-        closing(model, queue)?.words(),
-        limit("none").words()
-    )).into())
+            limit("0").words(),
+            closing(model, queue)?.words(),
+            limit("none").words()
+        ))
+        .into(),
+    )
 }
 
 /// Whether the logs show that connections like those of its consumers keep ending without being closed.
@@ -261,12 +254,11 @@ fn is_dropped(model: &Model, queue: &QueueFlow, now: Moment) -> bool {
 }
 
 fn rework(who: &str, pace: MessageRates, gap: Option<&str>) -> Cause {
-    let (again, finished) = (rate(pace.redelivered), rate(pace.finished));
     let gap = gap.map(|gap| format!("; if the broker closes its channel, {gap}"));
-    Cause::proved(
-        SourceKind::Flow,
-        format!("{who} repeats its work: {again} are delivered again, and {finished} are finished"),
-    )
+    Fact::RepeatsWork {
+        consumer: who.to_owned(),
+        pace,
+    }
     .then(format!(
         "its log says why it requeues messages or loses its channel{}",
         gap.unwrap_or_default()
@@ -277,18 +269,11 @@ fn slow(model: &Model, queue: &QueueFlow, pace: MessageRates) -> Cause {
     let arriving = pace.finished + pace.growth;
     let factor = arriving / pace.finished;
     let faster = format!("more than {factor:.1} times as fast");
-    let figures = format!(
-        "{} arrive, and {} are finished",
-        rate(arriving),
-        rate(pace.finished)
-    );
+
     let consumers = queue.figures.consumers.unwrap_or(0);
     if consumers == 0 {
-        return Cause::proved(
-            SourceKind::Flow,
-            format!("the clients that poll it fetch too little: {figures}"),
-        )
-        .then(format!("make them fetch {faster}, or let them subscribe"));
+        return Fact::SlowPollers { pace }
+            .then(format!("make them fetch {faster}, or let them subscribe"));
     }
     let step = if queue.settings().has_single_active_consumer {
         format!(
@@ -299,27 +284,125 @@ fn slow(model: &Model, queue: &QueueFlow, pace: MessageRates) -> Cause {
         let needed = (consumers as f64 * factor).floor() + 1.0;
         format!("run at least {needed:.0} consumers instead of {consumers}, or make them {faster}")
     };
-    Cause::proved(
-        SourceKind::Flow,
-        format!("its consumers are slower than its publishers: {figures}"),
-    )
-    .then(step)
+    Fact::SlowConsumers { pace }.then(step)
 }
 
 /// From 4.3 on, a consumer that times out is cancelled without a word in the log.
-fn timed_out(queue: &QueueFlow, who: &str, repeats: Repeats) -> Option<Cause> {
+fn timed_out(queue: &QueueFlow, repeats: Repeats) -> Option<Cause> {
     let timeout = queue
         .settings()
         .consumer_timeout
         .unwrap_or(Duration::from_mins(30));
-    let fits = repeats.gap + 10 >= timeout.as_secs() && repeats.gap >= LONG_JOB;
-    let words = format!(
-        "{who} holds a message for longer than the consumer timeout of {}, so the broker takes it back",
+    if repeats.gap + 10 < timeout.as_secs() || repeats.gap < LONG_JOB {
+        return None;
+    }
+    let seen = format!(
+        "a message comes back about every {}, and the queue's consumer timeout is {}",
+        age(Duration::from_secs(repeats.gap)),
         age(timeout)
     );
-    let sign = format!(
-        "it comes back about every {}",
-        age(Duration::from_secs(repeats.gap))
+    Some(Cause::unexplained(seen).then("if its jobs take that long, raise `consumer-timeout` in the queue's policy or arguments, and lower its prefetch"))
+}
+
+/// The first of these clients from which the broker has long received nothing, and which it will never time out.
+pub(crate) fn silent_client(model: &Model, clients: &[ConsumingClient]) -> Option<Cause> {
+    let client = clients
+        .iter()
+        .find(|client| client.heartbeat == Some(0) && client.silent_for >= Some(LONG_SILENCE))?;
+    let fact = Fact::SilentConnection {
+        client: client.describe(model),
+        silence: Duration::from_secs(client.silent_for?),
+    };
+    let close = next::on_cluster(
+        model,
+        Runbook::ConnectionClose.command().word(&client.connection),
     );
-    fits.then(|| Cause::suspected(sign, words, "its log shows that it fails on the message").then("raise `consumer-timeout` in the queue's policy or arguments above its longest job, and lower its prefetch"))
+    Some(fact.then(advice!("{} requeues what it holds; see whether its process still has that connection, and give it heartbeats", close)))
+}
+
+/// Which consumers still send heartbeats. That rules out a dead connection.
+pub(super) fn heartbeats(model: &Model, queue: &QueueFlow) -> Option<String> {
+    let is_alive = |client: &&ConsumingClient| {
+        client.heartbeat > Some(0)
+            && client.silent_for.is_some()
+            && client.silent_for <= client.heartbeat
+    };
+    let alive: Vec<String> = queue
+        .clients()
+        .iter()
+        .filter(is_alive)
+        .map(|client| client.describe(model))
+        .collect();
+    (!alive.is_empty()).then(|| {
+        format!(
+            "the broker still receives data from {}",
+            and(alive.into_iter().into_set())
+        )
+    })
+}
+
+/// The queues whose dead letters arrive in this one, as far as their policies or samples show.
+fn dead_letter_sources(model: &Model, queue: &QueueFlow, now: Moment) -> Vec<QueueName> {
+    let sampled = model
+        .sampled_queues(now)
+        .iter()
+        .filter(|other| other.vhost == queue.vhost);
+    let mut targets: BTreeMap<&QueueName, DeadLetter> = sampled
+        .filter_map(|other| Some((&other.name, other.settings().dead_letter?)))
+        .into_map();
+    for row in model
+        .queue_rows(now)
+        .0
+        .iter()
+        .filter(|row| row.vhost == queue.vhost)
+    {
+        let Some(keys) = row
+            .effective
+            .as_ref()
+            .filter(|json| json.raw().contains("dead-letter-exchange"))
+            .and_then(|json| serde_json::from_str(json.raw()).ok())
+        else {
+            continue;
+        };
+        if let Some(target) = Settings::of(
+            row.queue_type.as_ref(),
+            &Keys::default(),
+            &keys,
+            model.series(now),
+        )
+        .dead_letter
+        {
+            targets.entry(&row.name).or_insert(target);
+        }
+    }
+    let mut sources = Vec::new();
+    for (name, target) in targets.into_iter().take(MOST_SOURCES) {
+        let reached = rmqtop_forecast::routing::topology::dead_letter_queues(
+            model,
+            (&queue.vhost, name),
+            &target,
+            now,
+        );
+        if *name != queue.name
+            && reached.is_some_and(|reached| reached.iter().any(|(other, _)| *other == queue.name))
+        {
+            sources.push(name.clone());
+        }
+    }
+    sources
+}
+
+/// For a queue that nobody consumes because it only collects dead letters.
+pub(crate) fn of_dead_letters(model: &Model, queue: &QueueFlow, now: Moment) -> Option<Cause> {
+    let sources = dead_letter_sources(model, queue, now);
+    if sources.is_empty() || queue.was_consumed {
+        return None;
+    }
+    let step = advice!(
+        "{} shows why they were dead-lettered; once that is repaired, {} brings them back{}",
+        on_queue(Runbook::QueueLook, queue).run(&model.aim),
+        on_queue(Runbook::QueueReplay, queue).run(&model.aim),
+        needs_permission(model)
+    );
+    Some(Fact::HoldsDeadLetters { sources }.then(step))
 }

@@ -1,7 +1,7 @@
 //! Owns the reasons why a load balancer rejects clients, derived from its servers, the members
 //! behind them, and what the other load balancers see. If none applies, no cause is given here.
 
-use rmqtop_model::text::words::and;
+use crate::causes::fact::Fact;
 use rmqtop_model::{
     Backend, BalancerReport, Entrance, Frontend, HostEntry, HostName, IntoTree, Model, Moment,
     NodeName, NodeState, Response, ServerRow, ServerStatus,
@@ -9,18 +9,15 @@ use rmqtop_model::{
 use std::collections::BTreeSet;
 
 /// Why a frontend is closed.
-pub(super) fn of_closed(report: &BalancerReport, frontend: &Frontend) -> String {
+pub(super) fn of_closed(report: &BalancerReport, frontend: &Frontend) -> Fact {
     let all_closed = report
         .frontends
         .iter()
         .all(|each| each.entrance() == Entrance::Closed);
     match frontend.status.raw() {
-        "PAUSED" => {
-            "somebody paused it; `enable frontend` on the runtime socket opens it".to_owned()
-        }
-        _ if all_closed => "the process is stopping: every frontend is closed".to_owned(),
-        _ => "somebody shut it down (`shutdown frontend`); only a reload of HAProxy brings it back"
-            .to_owned(),
+        "PAUSED" => Fact::FrontendPaused,
+        _ if all_closed => Fact::HaproxyStopping,
+        _ => Fact::FrontendShutDown,
     }
 }
 
@@ -30,37 +27,33 @@ pub(super) fn of_none_left(
     on: &HostEntry,
     backend: &Backend,
     now: Moment,
-) -> Vec<String> {
+) -> Vec<Fact> {
     let servers = &backend.servers;
     if servers.is_empty() {
-        return vec![format!("`{}` in haproxy.cfg names no server", backend.name)];
+        return vec![Fact::NoServerLines {
+            backend: backend.name.clone(),
+        }];
     }
     let all = |is: &dyn Fn(&ServerRow) -> bool| servers.iter().all(is);
     let conditions = [
-        (no_member_runs(model, now), "no member runs".to_owned()),
+        (no_member_runs(model, now), Fact::NoMemberRuns),
         (
             all(&|server| {
                 let behind = model.member_behind(&on.name, server);
                 behind.is_some_and(|(node, _)| model.node(node, now).draining == Some(true))
             }),
-            "every member is drained for maintenance, and accepts no clients".to_owned(),
+            Fact::AllMembersDrained,
         ),
-        (
-            every_member_refuses(model, now),
-            "the brokers refuse connections on their management ports too: RabbitMQ is probably \
-             stopped, or still starting, on every host"
-                .to_owned(),
-        ),
+        (every_member_refuses(model, now), Fact::AllMembersRefuse),
         (
             all(&|server| server.status == ServerStatus::MaintByResolution),
-            format!(
-                "no server name resolves on {}: DNS or its resolver fails",
-                on.name
-            ),
+            Fact::ServerNamesUnresolved {
+                host: on.name.clone(),
+            },
         ),
         (
             all(&|server| server.weight == Some(0)),
-            "every server has weight 0".to_owned(),
+            Fact::AllWeightsZero,
         ),
         (
             all(&|server| {
@@ -73,10 +66,10 @@ pub(super) fn of_none_left(
         ),
         (
             all(&|server| matches!(server.status, ServerStatus::DownByAgent)),
-            "every server's agent says that it is down".to_owned(),
+            Fact::AllAgentsDown,
         ),
     ];
-    let mut causes: Vec<String> = conditions
+    let mut causes: Vec<Fact> = conditions
         .into_iter()
         .filter_map(|(holds, words)| holds.then_some(words))
         .collect();
@@ -94,12 +87,12 @@ pub(super) fn of_none_left(
 }
 
 /// `disabled` in haproxy.cfg looks like MAINT set by a person; only a person can set DRAIN.
-fn taken_out(servers: &[ServerRow]) -> String {
+fn taken_out(servers: &[ServerRow]) -> Fact {
     let mut all = servers.iter();
     if all.any(|server| server.status == ServerStatus::Maint) {
-        "every server is disabled, manually or by `disabled` in haproxy.cfg".to_owned()
+        Fact::AllServersDisabled
     } else {
-        "somebody took every server out of rotation".to_owned()
+        Fact::AllServersDrained
     }
 }
 
@@ -119,7 +112,7 @@ fn every_member_refuses(model: &Model, now: Moment) -> bool {
 
 /// The cause to report if the members behind its servers are running and another load balancer can
 /// reach them.
-fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Option<String> {
+fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Option<Fact> {
     let behind: BTreeSet<&NodeName> = backend
         .servers
         .iter()
@@ -138,16 +131,13 @@ fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Opt
         servers.any(|(_, server)| server.takes_clients())
     };
     let others = model.inventory.balancers().map(|(host, _)| &host.name);
-    let others: Vec<&HostName> = others
+    let others: Vec<HostName> = others
         .filter(|host| **host != on.name)
         .filter(reaches)
+        .cloned()
         .collect();
-    (!others.is_empty()).then(|| {
-        format!(
-            "{} cannot reach running brokers that {} reaches: check its network, a firewall, and \
-             the addresses in its haproxy.cfg",
-            on.name,
-            and(others)
-        )
+    (!others.is_empty()).then(|| Fact::BalancerCutOff {
+        host: on.name.clone(),
+        others,
     })
 }

@@ -2,6 +2,7 @@
 //! one of the three kinds of `maxconn` is reached.
 
 use super::{cause, is_reserve};
+use crate::causes::fact::Fact;
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
 use crate::remedies::next;
@@ -9,8 +10,7 @@ use crate::rules::front::balancer;
 use crate::rules::{Rule, holder};
 use rmqtop_model::haproxy::server_mapping::port_of;
 use rmqtop_model::{
-    Backend, BalancerReport, Entrance, Front, Frontend, HostEntry, Model, Moment, Route,
-    SourceKind, Subject,
+    Backend, BalancerReport, Entrance, Front, Frontend, HostEntry, Model, Moment, Route, Subject,
 };
 use rmqtop_runbooks::advice;
 
@@ -42,10 +42,7 @@ pub(super) fn shut(
             found.retain(|finding| finding.subject != subject);
             found.push(
                 Finding::new(Rule::H3, gravity, subject, title)
-                    .proved_by(
-                        SourceKind::Haproxy,
-                        ["its section of haproxy.cfg, or `defaults`, says `mode http`"],
-                    )
+                    .causes([Fact::HttpMode])
                     .step(advice!(
                         "put `mode tcp` into {name}, and into its frontend if it has one, on \
                          {on}; then {}",
@@ -57,10 +54,7 @@ pub(super) fn shut(
             found.push(finding);
         } else if let Some((title, cause)) = full(host, report, backend) {
             found.retain(|finding| finding.subject != subject);
-            found.push(
-                Finding::new(Rule::H3, gravity, subject, title)
-                    .proved_by(SourceKind::Haproxy, [cause]),
-            );
+            found.push(Finding::new(Rule::H3, gravity, subject, title).causes([cause]));
         }
     }
     let limit = session_limit(report, backend);
@@ -109,10 +103,11 @@ fn wrong_port(
         balancer: on.clone(),
         name: name.clone(),
     };
-    let cause = format!(
-        "port {entrance} leads to {port}, where the brokers speak {}",
-        listener.protocol
-    );
+    let cause = Fact::OtherProtocol {
+        entrance,
+        port,
+        protocol: listener.protocol.clone(),
+    };
     let right = amqp.last()?;
     let step = advice!(
         "give the servers of {name} on {on} the port {right}; then {}",
@@ -120,7 +115,7 @@ fn wrong_port(
     );
     Some(
         Finding::new(Rule::H3, gravity, subject, title)
-            .proved_by(SourceKind::Haproxy, [cause])
+            .causes([cause])
             .step(step),
     )
 }
@@ -145,24 +140,24 @@ pub(crate) fn closed(model: &Model, now: Moment) -> Option<Root> {
 }
 
 /// The title and the cause, if the whole process or all servers are at their limit.
-fn full(
-    host: &HostEntry,
-    report: &BalancerReport,
-    backend: &Backend,
-) -> Option<(String, &'static str)> {
+fn full(host: &HostEntry, report: &BalancerReport, backend: &Backend) -> Option<(String, Fact)> {
     let (on, name) = (&host.name, &backend.name);
     if let Some(limit) = report.full_at {
         return Some((
             format!(
                 "HAProxy on {on} is full: {limit} connections in total; new clients of {name} wait"
             ),
-            "more clients than the `maxconn` of its `global` section allows",
+            Fact::MaxconnReached {
+                limit: "the `maxconn` of its `global` section",
+            },
         ));
     }
     backend.is_full().then(|| {
         (
             format!("every server of {name} is full on {on}: new clients wait"),
-            "more clients than the `maxconn` of its `server` lines allows",
+            Fact::MaxconnReached {
+                limit: "the `maxconn` of its `server` lines",
+            },
         )
     })
 }
@@ -197,11 +192,13 @@ fn frontends(
             ),
             Entrance::Full if frontend.session_limit == Some(0) => (
                 format!("HAProxy on {on} accepts no clients at {name}: its `maxconn` is 0"),
-                Some("somebody used `set maxconn frontend` on its socket; a reload of HAProxy undoes that".to_owned()),
+                Some(Fact::MaxconnZero),
             ),
             Entrance::Full => (
                 format!("HAProxy on {on} is full at {name}: {sessions}; new clients wait"),
-                Some("more clients than its `maxconn` allows".to_owned()),
+                Some(Fact::MaxconnReached {
+                    limit: "its `maxconn`",
+                }),
             ),
             Entrance::Unknown => (
                 format!(
@@ -220,7 +217,7 @@ fn frontends(
             balancer: on.clone(),
             name: name.clone(),
         };
-        Some(Finding::new(Rule::H3, severity, subject, title).proved_by(SourceKind::Haproxy, cause))
+        Some(Finding::new(Rule::H3, severity, subject, title).causes(cause))
     };
     entrances.iter().filter_map(finding).collect()
 }

@@ -1,13 +1,13 @@
 //! Owns S9: clients can connect, but the canary's message does not come back.
 
 use super::ways;
-use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Severity, is_blind};
 use crate::rules::Rule;
 use rmqtop_model::inventory::CANARY_PERMISSIONS;
 use rmqtop_model::text::words::and;
-use rmqtop_model::{Denial, DenialReason, Greeting, Model, Moment, RoundTrip, SourceKind, Subject};
+use rmqtop_model::{Denial, DenialReason, Greeting, Model, Moment, RoundTrip, Subject};
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeMap;
 
@@ -88,8 +88,7 @@ pub(super) fn denied(model: &Model, now: Moment) -> Option<Finding> {
         .option("configure", configure)
         .option("write", write)
         .option("read", read);
-    let cause =
-        Cause::proved(SourceKind::Canary, "it lacks a permission").then(grant.run(&model.aim));
+    let cause = Fact::CanaryLacksPermission.then(grant.run(&model.aim));
     let finding = Finding::new(Rule::S6, Severity::Warning, model.subject(), title);
     Some(finding.evidence([refusal]).causes([cause]))
 }

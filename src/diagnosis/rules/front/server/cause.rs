@@ -4,20 +4,21 @@
 
 use super::Sight;
 use super::repair::{HttpAnswer, http_answer};
-use crate::causes::cause::{Cause, Evidence};
+use crate::causes::cause::Evidence;
+use crate::causes::fact::Fact;
 use crate::findings::finding::Finding;
 use rmqtop_model::changes::span;
 use rmqtop_model::haproxy::server_mapping::port_of;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
     ChangeKind, IntoTree, Model, Moment, NodeName, NodeState, NodeView, Reading, Response,
-    ServerStatus, Shown, SourceKind, Switch,
+    ServerStatus, Shown, SourceKind,
 };
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Adds the causes, or the next check if there are none.
-pub(super) fn explained(finding: Finding, causes: Vec<Cause>, next: &str) -> Finding {
+pub(super) fn explained(finding: Finding, causes: Vec<Fact>, next: &str) -> Finding {
     if causes.is_empty() {
         finding.evidence([Evidence::NoCause(next.into())])
     } else {
@@ -55,29 +56,20 @@ fn checked_place(model: &Model, sight: &Sight<'_>) -> String {
 }
 
 /// Why HAProxy sends clients to a node that is not running.
-pub(super) fn of_still_up(up: &[Sight<'_>]) -> Vec<String> {
+pub(super) fn of_still_up(up: &[Sight<'_>]) -> Vec<Fact> {
     let on = |is: &dyn Fn(&Sight<'_>) -> bool| {
         let hosts = up.iter().filter(|sight| is(sight)).map(|sight| sight.on);
         let hosts: BTreeSet<_> = hosts.into_set();
-        (!hosts.is_empty()).then(|| and(hosts))
+        (!hosts.is_empty()).then(|| hosts.into_iter().cloned().collect())
     };
     let unchecked = on(&|sight| sight.server.status == ServerStatus::NoCheck);
     let failing = on(&|sight| matches!(sight.server.status, ServerStatus::Up(Some(_))));
     let passed =
         on(&|sight| sight.server.status == ServerStatus::Up(None) && code(sight) == Some("L4OK"));
     [
-        unchecked.map(|hosts| format!("HAProxy on {hosts} does not check it (no `check`)")),
-        failing.map(|hosts| {
-            format!(
-                "its checks on {hosts} are failing, but have not reached the limit yet (`fall`)"
-            )
-        }),
-        passed.map(|hosts| {
-            format!(
-                "HAProxy on {hosts} checks only that the port accepts connections, and it still \
-                 does; or the next check is due"
-            )
-        }),
+        unchecked.map(|hosts| Fact::Unchecked { hosts }),
+        failing.map(|hosts| Fact::ChecksFailing { hosts }),
+        passed.map(|hosts| Fact::CheckOnlyConnects { hosts }),
     ]
     .into_iter()
     .flatten()
@@ -102,38 +94,31 @@ pub(super) fn of_down(
     node: Option<&NodeView<'_>>,
     down: &[Sight<'_>],
     up: &[Sight<'_>],
-) -> Vec<Cause> {
+) -> Vec<Fact> {
     if let Some(node) = node {
         if node.state.is_away() {
-            return vec![Cause::proved(
-                SourceKind::Management,
-                format!("{} is {}", node.name, node.state.words()),
-            )];
+            return vec![Fact::MemberAway {
+                node: node.name.clone(),
+                state: node.state,
+            }];
         }
         if node.draining == Some(true) {
-            return vec![Cause::proved(
-                SourceKind::Management,
-                "the node is drained (maintenance mode)",
-            )];
+            return vec![Fact::MemberDrained {
+                node: node.name.clone(),
+            }];
         }
     }
-    let mut causes: Vec<Cause> = Vec::new();
+    let mut causes: Vec<Fact> = Vec::new();
     let other = up.iter().find(|seen| {
         let (own, elsewhere) = (down.first().map(place), place(seen));
         seen.server.address.is_some() && own.is_some_and(|own| own != elsewhere)
     });
     if let (Some(other), Some(first)) = (other, down.first().filter(|s| s.server.address.is_some()))
     {
-        causes.push(Cause::proved(
-            SourceKind::Haproxy,
-            format!(
-                "the load balancers do not have the same configuration: {} on {}, {} on {}",
-                place(first),
-                first.on,
-                place(other),
-                other.on
-            ),
-        ));
+        causes.push(Fact::AddressesDiffer {
+            one: (place(first), first.on.clone()),
+            other: (place(other), other.on.clone()),
+        });
     }
     for sight in down {
         let cause = of_one(model, node, sight, up);
@@ -142,153 +127,78 @@ pub(super) fn of_down(
     causes
 }
 
-/// The cause according to the last check of one load balancer. Codes: management guide 9.1,
-/// `check_status`.
+/// The cause according to the last check of one load balancer. Codes: management guide 9.1, `check_status`.
 fn of_one(
     model: &Model,
     node: Option<&NodeView<'_>>,
     sight: &Sight<'_>,
     up: &[Sight<'_>],
-) -> Option<Cause> {
-    let (server, on) = (sight.server, sight.on);
+) -> Option<Fact> {
+    let server = sight.server;
+    let from = sight.on.clone();
     if server.status == ServerStatus::DownByAgent {
-        return Some(checked(format!(
-            "its agent reported it as down to HAProxy on {on}"
-        )));
+        return Some(Fact::AgentSaysDown { from });
     }
-    if let Some(tracked) = &server.tracks {
-        return Some(checked(format!("it tracks {tracked}, which is DOWN there")));
+    if let Some(tracked) = server.tracks.clone() {
+        return Some(Fact::TracksDownServer { tracked });
     }
-    let text = server.check_text.as_ref().map(Shown::as_str);
-    let said = text.filter(|text| !text.is_empty());
-    let said = said.map_or_else(String::new, |text| format!(": {text}"));
-    let lower = text.unwrap_or_default().to_lowercase();
+    let text = server.check_text.as_ref().map_or("", Shown::as_str);
+    let said = if text.is_empty() {
+        String::new()
+    } else {
+        format!(": {text}")
+    };
+    let lower = text.to_lowercase();
     let to = checked_place(model, sight);
     if let Some(answer) = http_answer(sight) {
-        let what = match answer {
-            HttpAnswer::RefusedLogin => "refuses the login of HAProxy's health check",
-            HttpAnswer::NoSuchPath => "does not have the path that HAProxy's health check asks for",
-            HttpAnswer::Unhealthy => "tells HAProxy's health check that the node is not healthy",
-        };
-        return Some(checked(format!("the management API {what}{said}")));
+        return Some(match answer {
+            HttpAnswer::RefusedLogin => Fact::CheckLoginRefused { said },
+            HttpAnswer::NoSuchPath => Fact::CheckPathMissing { said },
+            HttpAnswer::Unhealthy => Fact::CheckSaysUnhealthy { said },
+        });
     }
-    match code(sight)? {
-        _ if is_refused(sight) && to != place(sight) => Some(checked(format!(
-            "HAProxy on {on} checks {to}, not the port of its clients, and is refused there"
-        ))),
-        _ if is_refused(sight) => Some(refused(model, node, sight, up)),
+    Some(match code(sight)? {
+        _ if is_refused(sight) && to != place(sight) => Fact::CheckPortRefused { from, to },
+        _ if is_refused(sight) => refused(model, node, sight, up),
         "L4CON" if lower.contains("route") || lower.contains("unreachable") => {
-            Some(checked(format!("{on} has no route to {to}")))
+            Fact::CheckHasNoRoute { from, to }
         }
-        "L4TOUT"
-            if node.is_some_and(|node| {
-                node.known.still_works() || node.known.host.as_ref() == Some(on)
-            }) =>
-        {
-            Some(closed(
-                model,
-                sight,
-                format!("{to} does not answer {on} in time"),
-                "its host is overloaded, or a firewall there drops the packets",
-            ))
-        }
-        "L4TOUT" => Some(closed(
-            model,
-            sight,
-            format!("{to} does not answer {on}"),
-            "the network path is cut, or a firewall drops the packets",
-        )),
-        code if code.starts_with("L6") => Some(checked(format!(
-            "the TLS handshake from {on} with {to} fails{said}"
-        ))),
-        code if code.starts_with("L7") => Some(checked(format!(
-            "{on} reaches {to}, but does not get the answer that haproxy.cfg expects{said}"
-        ))),
+        "L4TOUT" => Fact::CheckTimesOut { from, to },
+        code if code.starts_with("L6") => Fact::CheckHandshakeFails { from, to, said },
+        code if code.starts_with("L7") => Fact::CheckGetsOtherAnswer { from, to, said },
         // HAProxy reports its own lack of sockets so, and also a peer that resets the connection.
-        "SOCKERR" => Some(checked(format!(
-            "the check from {on} ends in a socket error{said}"
-        ))),
-        _ => None,
-    }
+        "SOCKERR" => Fact::CheckSocketError { from, said },
+        _ => return None,
+    })
 }
 
-/// Explains a refused connection by comparing it with the listeners that the brokers report.
+/// Compares a refused connection with the listeners that the brokers report, and with the other load balancers.
 fn refused(
     model: &Model,
     node: Option<&NodeView<'_>>,
     sight: &Sight<'_>,
     up: &[Sight<'_>],
-) -> Cause {
-    let (to, on) = (place(sight), sight.on);
-    let plain = format!("{to} refuses connections from {on}");
+) -> Fact {
+    let from = sight.on.clone();
+    let to = place(sight);
     let Some(node) = node.filter(|node| node.state == NodeState::Running) else {
-        return checked(plain);
+        return Fact::CheckRefused { from, to };
     };
-    let has_others = model.listeners.contains_key(&node.name);
     let passed = up.iter().filter(|sight| code(sight) == Some("L4OK"));
-    let passed: BTreeSet<_> = passed.map(|sight| sight.on).into_set();
-    let is_shut = node.known.door == Response::Refused;
+    let others = Vec::from_iter(passed.map(|sight| sight.on.clone()).into_set());
     match (model.amqp_ports(&node.name), port_of(sight.server)) {
-        (None, _) if has_others => checked(format!("{} has no listener for AMQP", node.name)),
-        (Some(ports), Some(port)) if !ports.contains(&port) => checked(format!(
-            "haproxy.cfg sends clients to port {port}, and {} accepts AMQP on {}",
-            node.name,
-            and(ports)
-        )),
-        // A drained node would refuse every load balancer.
-        _ if !passed.is_empty() => closed(
-            model,
-            sight,
-            format!("{plain}, but not from {}", and(passed)),
-            format!("a firewall rejects them, or haproxy.cfg on {on} names another host or port"),
-        ),
-        _ if is_shut && node.draining.is_none() => closed(
-            model,
-            sight,
-            format!("{plain}, and its management port does too"),
-            "the node is drained, which this release does not report, or its app failed to start (`rabbitmq-diagnostics check_running` tells)",
-        ),
-        _ if is_shut => closed(
-            model,
-            sight,
-            format!("{plain}, and its management port does too"),
-            "its listeners are suspended (`rabbitmqctl resume_listeners` opens them), or a firewall rejects both",
-        ),
-        (Some(_), Some(_)) if node.draining.is_none() => closed(
-            model,
-            sight,
-            format!("{plain}, although the node reports a listener"),
-            "the node is drained (this release does not report that), or a firewall rejects them",
-        ),
-        (Some(_), Some(_)) => closed(
-            model,
-            sight,
-            format!("{plain}, although the node reports a listener"),
-            "its listeners were just suspended, a firewall rejects them, or haproxy.cfg names another host",
-        ),
-        _ if node.draining.is_none() => closed(
-            model,
-            sight,
-            plain,
-            "the node may be drained, which this release does not report",
-        ),
-        _ => checked(plain),
+        (None, _) if model.listeners.contains_key(&node.name) => Fact::NoAmqpListener {
+            node: node.name.clone(),
+        },
+        (Some(ports), Some(port)) if !ports.contains(&port) => Fact::WrongServerPort {
+            port,
+            node: node.name.clone(),
+            listens: ports.into_iter().collect(),
+        },
+        _ if !others.is_empty() => Fact::CheckRefusedHere { from, to, others },
+        _ if node.known.door == Response::Refused => Fact::AllPortsRefuse { from, to },
+        _ => Fact::CheckRefused { from, to },
     }
-}
-
-/// What the check itself reports.
-fn checked(words: String) -> Cause {
-    Cause::proved(SourceKind::Haproxy, words)
-}
-
-/// A failed connection shows only that the path is closed, not where.
-fn closed(model: &Model, sight: &Sight<'_>, sign: String, guess: impl Into<String>) -> Cause {
-    let (on, to) = (sight.on, checked_place(model, sight));
-    Cause::suspected(
-        sign,
-        guess,
-        format!("a manual connection from {on} to {to} succeeds"),
-    )
 }
 
 /// Whether the node has answered since its checks failed. An older answer does not show that it runs.
@@ -337,10 +247,8 @@ pub(super) fn serving_for(model: &Model, node: &NodeName, now: Moment) -> Option
     else {
         return model.is_back_for(node, now);
     };
-    let has_left = matches!(
-        change.kind,
-        ChangeKind::Off(Switch::Member(_)) | ChangeKind::On(Switch::Maintenance(_))
-    );
+    let has_left = change.kind.is_departure()
+        || matches!(change.kind, ChangeKind::Maintenance { to: true, .. });
     Some(if has_left {
         Duration::ZERO
     } else {

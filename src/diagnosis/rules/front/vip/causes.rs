@@ -1,11 +1,12 @@
 //! Owns the reasons for a VIP's location, derived from each host's keepalived, instance, interface
 //! and checks. If none applies, it suggests what to check next.
 
-use crate::causes::cause::{Cause, Proof};
+use crate::causes::cause::Cause;
+use crate::causes::fact::Fact;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
     CheckScript, Daemon, FailureKind, HostEntry, HostName, IntoTree, Model, Moment, Ordered,
-    Outlook, Preempts, Reading, Shown, SourceKind, UnitState, VipView, VrrpInstance,
+    Outlook, Preempts, Reading, Shown, UnitState, VipView, VrrpInstance,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -16,11 +17,6 @@ const TOGETHER: Duration = Duration::from_millis(500);
 
 /// How long a check script may try to start HAProxy before it gives up.
 const SCRIPT: Duration = Duration::from_secs(10);
-
-/// What a host's keepalived, its file or its log says.
-fn read(words: impl Into<String>) -> Cause {
-    Cause::proved(SourceKind::Keepalived, words)
-}
 
 fn log_of<'h>(hosts: impl IntoIterator<Item = &'h HostEntry>) -> Cause {
     let mut logs: BTreeMap<String, Vec<&HostName>> = BTreeMap::new();
@@ -43,23 +39,31 @@ pub(super) fn of_none(model: &Model, address: IpAddr, now: Moment) -> Vec<Cause>
     let hosts: Vec<&HostEntry> = model.inventory.vrrp_hosts().collect();
     let nowhere = |host: &&HostEntry| model.has_no_instance(&host.name, address, now);
     if !hosts.is_empty() && hosts.iter().all(nowhere) {
-        return vec![read(format!("no VRRP instance of any host has {address}"))];
+        return vec![Fact::NoInstance { address }.into()];
     }
     if !hosts.is_empty() && hosts.iter().all(|host| has_no_file(model, host, now)) {
-        let names = and(hosts.iter().map(|host| &host.name));
-        return vec![read(format!("there is no keepalived.conf on {names}"))];
+        return vec![
+            Fact::NoKeepalivedFile {
+                hosts: hosts.iter().map(|host| host.name.clone()).collect(),
+            }
+            .into(),
+        ];
     }
     let chains = hosts.iter().filter_map(|host| chain(model, host, now));
     let mut causes: Vec<Cause> = chains.collect();
     if hosts.iter().all(|host| has_stopped(model, host, now)) {
-        let names = and(hosts.iter().map(|host| &host.name));
-        causes.push(read(format!("keepalived is stopped on {names}")));
+        causes.push(
+            Fact::KeepalivedStopped {
+                hosts: hosts.iter().map(|host| host.name.clone()).collect(),
+            }
+            .into(),
+        );
         return causes;
     }
     let mut open = Vec::new();
     for host in hosts {
         match why_not(model, host, address, now) {
-            Some(why) => causes.push(read(why)),
+            Some(why) => causes.push(why.into()),
             None => open.push(host),
         }
     }
@@ -75,7 +79,7 @@ fn has_stopped(model: &Model, host: &HostEntry, now: Moment) -> bool {
 }
 
 /// Tells how keepalived followed HAProxy down, if it stopped about when its check would notice.
-/// Nothing records who stopped it, so the check script is only the likely culprit.
+/// Nothing records who stopped it.
 pub(crate) fn chain(model: &Model, host: &HostEntry, now: Moment) -> Option<Cause> {
     let name = &host.name;
     let (services, report) = (model.service(name, now)?, model.keepalived(name, now)?);
@@ -95,14 +99,11 @@ pub(crate) fn chain(model: &Model, host: &HostEntry, now: Moment) -> Option<Caus
     let checks = instances.flat_map(|instance| &instance.checks);
     let slowest = checks.map(|check| check.notices).max()?;
     (TOGETHER..=slowest + SCRIPT).contains(&gap).then(|| {
-        Cause::suspected(
-            format!(
-                "HAProxy exited on {name}, and keepalived stopped {:.1} s later",
-                gap.as_secs_f64()
-            ),
-            "probably its check script stopped it; start HAProxy first, then keepalived",
-            "the script does not mention keepalived",
-        )
+        Fact::KeepalivedFollowedHaproxy {
+            host: name.clone(),
+            after: gap,
+        }
+        .into()
     })
 }
 
@@ -149,24 +150,24 @@ fn state_since_move<'a>(
 }
 
 /// Why this host does not hold the address.
-fn why_not(model: &Model, host: &HostEntry, address: IpAddr, now: Moment) -> Option<String> {
+fn why_not(model: &Model, host: &HostEntry, address: IpAddr, now: Moment) -> Option<Fact> {
     let name = &host.name;
     let (outlook, why) = model.outlook(host, address, now);
     match outlook {
-        Outlook::Unable => return Some(why),
+        Outlook::Unable => return Some(Fact::CannotTakeOver { reason: why }),
         Outlook::Unknown => return None,
         Outlook::Ready => {}
     }
     let instance = model.instance(name, address, now)?;
     (state_since_move(model, name, address, now) == Some("MASTER")).then(|| {
-        format!(
-            "{} is MASTER on {name} without the address: someone removed it from {}",
-            instance.name,
-            instance
+        Fact::MasterWithoutAddress {
+            host: name.clone(),
+            instance: instance.name.clone(),
+            interface: instance
                 .interface
-                .as_ref()
-                .map_or("its interface", |i| i.as_str())
-        )
+                .clone()
+                .unwrap_or_else(|| "its interface".into()),
+        }
     })
 }
 
@@ -180,35 +181,36 @@ fn of_holders(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> {
             && matches!(report.daemon, Daemon::Inactive | Daemon::Failed)
             && is_current
         {
-            causes.push(read(format!(
-                "{host} has the address although keepalived is {} there: it was added by hand, or left behind",
-                report.daemon.word()
-            )));
+            causes.push(
+                Fact::AddressWithoutKeepalived {
+                    host: host.clone(),
+                    state: report.daemon.word().to_owned(),
+                }
+                .into(),
+            );
         } else if model
             .inventory
             .vrrp_hosts()
             .all(|declared| declared.name != *host)
         {
-            let why = format!(
-                "{host} has the address, although your configuration has no keepalived there"
-            );
             causes.push(
-                Cause::proved(Proof::Configuration, why)
+                Fact::UndeclaredHolder { host: host.clone() }
                     .then(format!("`ip addr del` it on {host}")),
             );
         } else if model.keepalived_is_frozen(host, now) {
-            causes.push(read(Daemon::Frozen.on(host)));
+            causes.push(Fact::KeepalivedFrozen { host: host.clone() }.into());
         } else if is_current && model.has_no_instance(host, address, now) {
-            causes.push(read(format!(
-                "{host} has the address although no VRRP instance there has it: it was added by hand"
-            )));
+            causes.push(Fact::AddressWithoutInstance { host: host.clone() }.into());
         } else if let Some(state @ ("BACKUP" | "FAULT")) =
             state_since_move(model, host, address, now)
         {
-            let why = format!(
-                "{host} has the address although keepalived is {state} there: it was added by hand"
+            causes.push(
+                Fact::AddressOnStandby {
+                    host: host.clone(),
+                    state: state.into(),
+                }
+                .then(format!("`ip addr del` it on {host}")),
             );
-            causes.push(read(why).then(format!("`ip addr del` it on {host}")));
         }
     }
     causes
@@ -225,16 +227,19 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> 
         .collect();
     let ids: BTreeSet<u8> = instances.iter().filter_map(|i| i.router_id).into_set();
     if ids.len() > 1 {
-        causes.push(read(format!("virtual_router_id differs: {}", and(&ids))));
+        causes.push(
+            Fact::RouterIdsDiffer {
+                ids: Vec::from_iter(ids),
+            }
+            .into(),
+        );
     }
     let unicast = instances.iter().filter(|i| i.peers.is_some()).count();
     if unicast > 0 && unicast < instances.len() {
-        causes.push(read(
-            "one host sends to unicast_peer, the other to multicast",
-        ));
+        causes.push(Fact::UnicastAndMulticast.into());
     }
     for host in &vip.holders {
-        causes.extend(missed_peer(model, vip, host, now).map(read));
+        causes.extend(missed_peer(model, vip, host, now).map(Cause::from));
     }
     if causes.is_empty() {
         return vec![unheard(model, vip, now)];
@@ -252,11 +257,11 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
         .first()
         .and_then(|low| Some((low, model.logged(low, address, now)?.rejection()?)));
     if let Some((low, line)) = rejection {
-        let words = format!(
-            "keepalived on {low} rejects the other's adverts: {}",
-            Shown::new(line)
-        );
-        return read(words).then(
+        return Fact::AdvertsRejected {
+            host: (*low).clone(),
+            line: Shown::new(line),
+        }
+        .then(
             "make that setting the same in keepalived.conf on every host, and reload keepalived",
         );
     }
@@ -264,16 +269,14 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
     let heard =
         pair.and_then(|(low, high)| Some((low, high, model.hears(low, high, address, now)?)));
     match heard {
-        Some((low, high, true)) => Cause::suspected(
-            format!("the adverts of {high} reach {low}"),
-            "its firewall drops them, or its keepalived rejects them",
-            format!("keepalived on {low} hangs"),
-        ),
-        Some((low, high, false)) => Cause::suspected(
-            format!("the adverts of {high} do not reach {low}"),
-            "the network between them drops IP protocol 112",
-            "they run on different interfaces or networks",
-        ),
+        Some((low, high, true)) => Cause::unexplained(format!(
+            "the adverts of {high} reach {low}, which does not give way"
+        )),
+        Some((low, high, false)) => Fact::AdvertsLost {
+            from: (*high).clone(),
+            to: (*low).clone(),
+        }
+        .into(),
         None => {
             let holders = and(&vip.holders);
             Cause::not_known(format!(
@@ -285,7 +288,7 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
 }
 
 /// A unicast peer list that is missing another holder.
-fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Option<String> {
+fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Option<Fact> {
     let peers = model.instance(host, vip.address, now)?.peers.as_ref()?;
     let runs_vrrp = |other: &&HostName| model.instance(other, vip.address, now).is_some();
     let mut others = vip
@@ -299,7 +302,10 @@ fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Op
             !own.any(|held| held.address != vip.address && peers.contains(&held.address))
         })
     })?;
-    Some(format!("unicast_peer on {host} does not name {missed}"))
+    Some(Fact::PeerNotNamed {
+        host: host.clone(),
+        peer: missed.clone(),
+    })
 }
 
 /// Why the holder has no standby.
@@ -308,14 +314,14 @@ pub(super) fn of_no_standby(model: &Model, vip: &VipView, now: Moment) -> Vec<Ca
     let mut causes = Vec::new();
     for host in others.filter(|host| !vip.holders.contains(&host.name)) {
         if let (Outlook::Unable, why) = model.outlook(host, vip.address, now) {
-            causes.push(chain(model, host, now).unwrap_or_else(|| read(why)));
+            causes.push(
+                chain(model, host, now)
+                    .unwrap_or_else(|| Fact::CannotTakeOver { reason: why }.into()),
+            );
         }
     }
     if causes.is_empty() {
-        return vec![Cause::proved(
-            Proof::Configuration,
-            "your configuration declares keepalived on no other host",
-        )];
+        return vec![Fact::NoOtherKeepalived.into()];
     }
     causes
 }
@@ -326,16 +332,30 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
         return Vec::new();
     };
     if model.keepalived_is_frozen(holder, now) {
-        return vec![read(Daemon::Frozen.on(holder))];
+        return vec![
+            Fact::KeepalivedFrozen {
+                host: holder.clone(),
+            }
+            .into(),
+        ];
     }
     let report = model.keepalived(holder, now);
-    if report.is_some_and(|report| report.daemon.is_down()) {
-        return vec![read(
-            "keepalived left the address behind when it exited, or someone added it",
-        )];
+    if let Some(report) = report.filter(|report| report.daemon.is_down()) {
+        return vec![
+            Fact::AddressWithoutKeepalived {
+                host: holder.clone(),
+                state: report.daemon.word().to_owned(),
+            }
+            .into(),
+        ];
     }
     if model.has_no_instance(holder, vip.address, now) {
-        return vec![read("someone added the address by hand")];
+        return vec![
+            Fact::AddressWithoutInstance {
+                host: holder.clone(),
+            }
+            .into(),
+        ];
     }
     let mut causes = Vec::new();
     if let Some(own) = model.instance(holder, vip.address, now) {
@@ -346,22 +366,22 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
         let patient = vip.standbys.iter().filter(|host| {
             follows(host).is_some_and(|instance| instance.preempts() == Preempts::Never)
         });
-        causes.extend(patient.map(|host| format!("nopreempt keeps {host} from taking it back")));
+        causes.extend(patient.map(|host| Fact::NoPreempt { host: host.clone() }));
     }
     if causes.is_empty() {
         return vec![log_of(model.inventory.vrrp_hosts())];
     }
-    causes.into_iter().map(read).collect()
+    causes.into_iter().map(Cause::from).collect()
 }
 
 /// Why the holder keeps the address although HAProxy is down there.
-fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Option<String> {
+fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Option<Fact> {
     let holder = vip.holders.first()?;
     if own.checks.is_empty() {
-        return Some(format!(
-            "{} on {holder} does not track an HAProxy check",
-            own.name
-        ));
+        return Some(Fact::NoHaproxyCheck {
+            host: holder.clone(),
+            instance: own.name.clone(),
+        });
     }
     let (low, _) = own.priorities()?;
     let may_fault = own.checks.iter().any(|check| check.weight == 0) || own.group.is_some();
@@ -371,10 +391,17 @@ fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Optio
         .filter_map(|host| model.instance(host, vip.address, now)?.priorities());
     let best = theirs.map(|(_, high)| high).max()?;
     (!may_fault && low >= best).then(|| {
-        let weights = and(own.checks.iter().map(|check| format!("{} {:+}", check.name, check.weight)));
-        format!(
-            "with every check failed {holder} still has priority {low}, not below {best}: the weights ({weights}) are too small"
-        )
+        let weights = own
+            .checks
+            .iter()
+            .map(|check| format!("{} {:+}", check.name, check.weight))
+            .collect();
+        Fact::WeightsTooSmall {
+            host: holder.clone(),
+            lowest: low.into(),
+            rival: best.into(),
+            weights,
+        }
     })
 }
 
@@ -392,16 +419,19 @@ pub(super) fn of_shut(model: &Model) -> Cause {
 }
 
 /// What to check if the holder or its standbys are not known.
-pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<String> {
+pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<Fact> {
     let mut causes = Vec::new();
     for host in model.inventory.vrrp_hosts() {
         let report = model.keepalived(&host.name, now);
         if report.is_some_and(|report| report.daemon == Daemon::NotFound) {
             let (on, service) = (&host.name, &host.services.keepalived);
             causes.push(if host.services.is_container(service) {
-                format!("the container {service} on {on} has another name (set container.keepalived), or was removed")
+                Fact::KeepalivedContainerMissing {
+                    host: on.clone(),
+                    name: service.to_string(),
+                }
             } else {
-                format!("keepalived on {on} is not installed, or its service has another name (set services.keepalived)")
+                Fact::KeepalivedMissing { host: on.clone() }
             });
         }
     }
@@ -415,7 +445,9 @@ pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<Strin
         })
         .collect();
     if causes.is_empty() && !unasked.is_empty() {
-        causes.push(format!("{} cannot be queried over SSH", and(unasked)));
+        causes.push(Fact::HostsUnasked {
+            hosts: unasked.into_iter().cloned().collect(),
+        });
     }
     causes
 }

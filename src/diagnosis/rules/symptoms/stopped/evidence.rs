@@ -1,0 +1,172 @@
+//! What else was seen when traffic stopped: the channels that went idle, and what the brokers logged at that moment.
+//! Many clients give up after one error, so an entry need not repeat.
+
+use super::Episode;
+use crate::causes::cause::Cause;
+use crate::causes::changed;
+use crate::causes::fact::Fact;
+use crate::causes::footprints::{self, SAMPLE_LAG};
+use crate::findings::Severity;
+use crate::findings::finding::Finding;
+use crate::remedies::client_remedy;
+use crate::rules::flow::drain;
+use crate::rules::symptoms::{log_hints, repeats};
+use rmqtop_model::Subject;
+use rmqtop_model::logs::reader::entries::cut;
+use rmqtop_model::{
+    CausalLink, ClientError, ErrorReason, Footprint, IdleChannel, Model, Moment, Ordered,
+    StoppedActivity, Thing,
+};
+
+const QUOTED: usize = 2;
+
+pub(super) fn add(
+    mut finding: Finding,
+    model: &Model,
+    episode: &Episode<'_>,
+    now: Moment,
+) -> Finding {
+    let channels = idle_channels(model, episode, now);
+    // Of several flows, some may have been those of clients that are gone.
+    if episode.is_one_flow() {
+        finding = finding.touching(publishers(model, &channels));
+    }
+    let is_of_consumers = finding.activity == Some(StoppedActivity::Consuming);
+    // A job that ends leaves its bindings.
+    if !is_of_consumers && changed::has_lost_binding(model, &finding, now) {
+        finding.severity = Severity::Warning;
+    }
+    let effect = footprints::of_effect(model, &finding, now);
+    let link = |error: &ClientError| {
+        Footprint::around(error.first, 0, 0)
+            .touching(footprints::of_error(error))
+            .touching([Thing::Path])
+            .link_to(&effect)
+    };
+    let mut errors = model.errors_beginning(
+        &(episode.seconds_ago.saturating_sub(10)..=episode.seconds_ago + SAMPLE_LAG),
+        now,
+    );
+    errors.retain(|error| {
+        error.reason != ErrorReason::Probe
+            && !repeats::is_refused_login(error)
+            && link(error).is_some()
+    });
+    errors.order_by_key(|error| (error.vhost.is_none(), !error.is_harmful));
+
+    // A publisher's wait does not keep consumers from what is there.
+    let waiting = channels
+        .iter()
+        .filter(|channel| channel.uncommitted > 0 || !is_of_consumers)
+        .find_map(|channel| of_channel(model, channel));
+    let failed = errors
+        .iter()
+        .filter(|error| error.latest.misses_peers() || link(error) > Some(CausalLink::Coincides))
+        .find_map(|error| of_error(model, error));
+    let queue = model
+        .sampled_queues(now)
+        .iter()
+        .find(|queue| is_of_consumers && queue.subject() == finding.subject);
+    let silent = queue.and_then(|queue| drain::silent_client(model, queue.clients()));
+    if let Some(cause) = waiting.or(failed).or(silent) {
+        finding.severity = Severity::Warning;
+        finding.causes = vec![cause];
+    }
+    // Nor does a job that ends leave an error in its virtual host. That proves no cause, though.
+    let vhosts = episode.vhosts();
+    let is_whole_vhost = !matches!(finding.subject, Subject::Queue { .. });
+    if is_whole_vhost
+        && errors.iter().any(|error| {
+            error.is_harmful
+                && error.vhost.is_some()
+                && error.vhost.iter().eq(vhosts.iter().copied())
+        })
+    {
+        finding.severity = Severity::Warning;
+    }
+    let idle = channels.iter().filter(|channel| channel.uncommitted == 0);
+    let connected = idle.map(|channel| {
+        format!(
+            "{} is still connected, and no longer publishes",
+            channel.client.describe(model)
+        )
+    });
+    finding
+        .evidence(connected)
+        .evidence(errors.iter().take(QUOTED).map(quote))
+}
+
+fn idle_channels<'m>(model: &'m Model, episode: &Episode<'_>, now: Moment) -> Vec<&'m IdleChannel> {
+    let vhosts = episode.vhosts();
+    let all = model
+        .current_flow(now)
+        .into_iter()
+        .flat_map(|flow| &flow.idle_channels);
+    all.filter(|channel| {
+        (vhosts.is_empty() || vhosts.contains(&channel.vhost)) && episode.includes(channel.seconds)
+    })
+    .collect()
+}
+
+/// The users and the named applications of these channels.
+fn publishers(model: &Model, channels: &[&IdleChannel]) -> Vec<Thing> {
+    let mut things = Vec::new();
+    for IdleChannel { client, .. } in channels {
+        things.extend(client.user.clone().map(Thing::User));
+        if client.application.is_some() {
+            things.push(Thing::Application(client.identity(model).application));
+        }
+    }
+    things
+}
+
+fn quote(error: &ClientError) -> String {
+    let about = error
+        .user
+        .as_ref()
+        .map_or_default(|_| format!(" for {}", error.who()));
+    format!(
+        "logged at about that time{about}: {}",
+        cut(error.latest.words.as_str(), 200)
+    )
+}
+
+fn of_channel(model: &Model, channel: &IdleChannel) -> Option<Cause> {
+    let client = channel.client.describe(model);
+    if channel.uncommitted > 0 {
+        let step = "make it commit, or stop using transactions; closing its channel discards what it has published since";
+        return Some(
+            Fact::OpenTransaction {
+                client,
+                messages: channel.uncommitted,
+            }
+            .then(step),
+        );
+    }
+    if channel.unconfirmed == 0
+        || channel.seconds <= model.statistics_delay()
+        || channel.client.is_blocked
+    {
+        return None;
+    }
+    Some(
+        Fact::AwaitsConfirms {
+            client,
+            messages: channel.unconfirmed,
+        }
+        .then("open its queues in the console, and look at their state and their leaders"),
+    )
+}
+
+/// A client that only leaves is no sign of an outage, nor is an unknown entry.
+fn of_error(model: &Model, error: &ClientError) -> Option<Cause> {
+    if error.latest.misses_peers() || error.reason == ErrorReason::Remark {
+        return log_hints::for_entry(error.latest.words.raw());
+    }
+    error.is_harmful.then(|| {
+        Fact::ClientErrors {
+            account: error.describe(),
+        }
+        .then(client_remedy::advice(error, &model.aim))
+    })
+}
