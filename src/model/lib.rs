@@ -123,7 +123,7 @@ pub use inventory::{
     HostEntry, Inventory, Keepalived, QueueDefault, ServiceNames, Thresholds,
 };
 pub use logs::boot_faults::StartFault;
-pub use logs::catalogue::{FoundText, LogText, NamedRunbook, Scope as LogScope};
+pub use logs::catalogue::{FoundText, LogScope, LogText, NamedRunbook};
 pub use logs::client_errors::{
     ClientError, ClientFault, ErrorObject, ErrorReason, FailedBoot, GivenLog, NotALog, ReadLog,
     Redeclaration,

@@ -11,7 +11,7 @@ use rmqtop_history::{Chronicle, IncidentKind};
 use rmqtop_model::changes::span;
 use rmqtop_model::text::format::short_age;
 use rmqtop_model::{
-    Change, ChangeKind, Model, Moment, ObjectKind, Ordered, Resource, Subject, Thing, Verb,
+    Change, ChangeKind, Model, Moment, ObjectKind, Ordered, Resource, Subject, Thing,
 };
 use std::cmp::Reverse;
 use std::fmt;
@@ -70,16 +70,16 @@ pub(crate) fn add(
     }
 }
 
-/// Whether a binding of its queue was removed at its onset, and has not been added again.
-pub(crate) fn has_lost_binding(model: &Model, finding: &Finding, now: Moment) -> bool {
+/// The binding of its queue that was removed at its onset, and has not been added again.
+pub(crate) fn lost_binding(model: &Model, finding: &Finding, now: Moment) -> Option<String> {
     let subjects = subjects(finding);
     let mut own = model.changes_of(&subjects);
     let last =
-        own.find(|change| matches!(change.kind.object_change(), Some((ObjectKind::Binding, _))));
-    last.is_some_and(|change| {
-        change.kind.object_change() == Some((ObjectKind::Binding, Verb::Removed))
-            && is_near(change, onset(finding, now), ON_PATH)
-    })
+        own.find(|change| matches!(change.kind.object_change(), Some((ObjectKind::Binding, _))))?;
+    let ChangeKind::Object { name, to: None, .. } = &last.kind else {
+        return None;
+    };
+    is_near(last, onset(finding, now), ON_PATH).then(|| name.clone())
 }
 
 /// When it began; a fault that returns at long intervals begins anew each time.

@@ -114,6 +114,7 @@ facts! {
     // Queues and their clients.
     QueueCrashedTooOften in Queues => ("the process of the queue crashed too often; its files are still there");
     ReplicasCrashed { nodes: Vec<NodeName> } in Replicas => ("the replicas on {} have crashed", and(nodes));
+    ReplicasStuck { nodes: Vec<NodeName> } in Replicas => ("the replicas on {} run, but do not follow their leaders", and(nodes));
     CannotForceMajority { release: String } in Management
         => ("the surviving replicas keep their messages, but RabbitMQ {release} cannot force a majority");
     NoConsumer in Flow => ("no application consumes from it");
@@ -151,6 +152,12 @@ facts! {
     NoSuchQueue in Flow => ("no queue is named after their routing key");
     NoBinding in Flow => ("the exchange has no binding");
     NoKeyMatches in Flow => ("no binding of the exchange matched their routing key");
+    BindingRemoved { name: String } in Catalog => ("its binding {name} was removed");
+    DeadLetteringLost { from: Shown, to: Option<Shown> } in Queues => ("{}", match to {
+        Some(to) if to == from => format!("its policy {from} has lost its dead-letter exchange"),
+        Some(to) => format!("the policy {to} has replaced {from}, which gave it a dead-letter exchange"),
+        None => format!("the policy {from}, which gave it a dead-letter exchange, no longer applies"),
+    });
     PolicyOutranked { winner: Shown, loser: Shown } in Policies
         => ("the policy {winner} outranks {loser}, which would give it an alternate exchange");
     LinkError { reason: Shown } in Links => ("the broker says: {reason}");

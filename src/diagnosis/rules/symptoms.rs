@@ -60,7 +60,12 @@ pub(crate) fn merge_loose(model: &Model, found: &mut Vec<Finding>) {
 
 /// Leaves one unexplained finding of this rule: the gravest, and of those the newest. It lists the others.
 fn merge(model: &Model, found: &mut Vec<Finding>, rule: Rule) {
-    let is_loose = |finding: &mut Finding| finding.rule == rule && finding.consequence_of.is_none();
+    // A stop that is a warning has evidence of its own, which says nothing about other queues.
+    let is_loose = |finding: &mut Finding| {
+        finding.rule == rule
+            && finding.consequence_of.is_none()
+            && (rule != Rule::F2 || finding.severity == Severity::Info)
+    };
     let mut loose: Vec<Finding> = found.extract_if(.., is_loose).collect();
     loose.order_by_key(|finding| {
         Reverse((
@@ -72,17 +77,9 @@ fn merge(model: &Model, found: &mut Vec<Finding>, rule: Rule) {
     let Some(mut first) = loose.next() else {
         return;
     };
-    if rule == Rule::F2 {
-        let others = loose
-            .as_slice()
-            .iter()
-            .filter(|other| other.severity == first.severity);
-        first
-            .also_about
-            .extend(others.flat_map(Finding::things).cloned());
-    }
+
     // Jobs end all day, and share one finding.
-    if rule == Rule::F2 && first.severity == Severity::Info {
+    if rule == Rule::F2 {
         let own = std::mem::replace(&mut first.subject, model.subject());
         first.also_about.push(own);
     }

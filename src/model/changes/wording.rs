@@ -7,7 +7,7 @@ use crate::text::format::bytes;
 use crate::text::words::{and, count, some};
 use crate::{Front, Shown, SourceId, VipVerdict};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
 /// How many lines of a file are quoted.
@@ -190,9 +190,10 @@ impl fmt::Display for QueueConsumers {
 
 impl fmt::Display for ConsumerGroup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.application.fmt(f)?;
         if self.count > 1 {
-            write!(f, " x{}", self.count)?;
+            write!(f, "{} x{}", self.application.pattern(), self.count)?;
+        } else {
+            self.application.fmt(f)?;
         }
         match &self.user {
             Some(user) if user != self.application.text() => write!(f, " (user {user})"),
@@ -252,8 +253,74 @@ fn changed_lines(from: &[Shown], to: &[Shown]) -> String {
         ([], []) => "a password or a comment changed".to_owned(),
         ([], _) => format!("added {}", quoted(to)),
         (_, []) => format!("removed {}", quoted(from)),
-        _ => format!("{} → {}", quoted(from), quoted(to)),
+        _ => {
+            changed_words(from, to).unwrap_or_else(|| format!("{} → {}", quoted(from), quoted(to)))
+        }
     }
+}
+
+/// Only the words that differ, if each line has merely been edited. The same edit of several lines is told once.
+fn changed_words(from: &[Shown], to: &[Shown]) -> Option<String> {
+    if from.len() != to.len() {
+        return None;
+    }
+    let mut edits: Vec<(String, Vec<String>)> = Vec::new();
+    for (old, new) in from.iter().zip(to) {
+        let (edit, line) = edit_of_line(old.as_str(), new.as_str())?;
+        match edits.iter_mut().find(|(known, _)| *known == edit) {
+            Some((_, lines)) => lines.push(line),
+            None => edits.push((edit, vec![line])),
+        }
+    }
+    let told = edits
+        .iter()
+        .take(QUOTED_LINES)
+        .map(|(edit, lines)| format!("{edit} {}", some(lines)));
+    let more = (edits.len() > QUOTED_LINES).then(|| format!("{} more", edits.len() - QUOTED_LINES));
+    Some(told.chain(more).collect::<Vec<_>>().join("; "))
+}
+
+/// The edit, and the first words of its line; `None` if these are different settings.
+fn edit_of_line(old: &str, new: &str) -> Option<(String, String)> {
+    let mut old: VecDeque<&str> = old.split_whitespace().collect();
+    let mut new: VecDeque<&str> = new.split_whitespace().collect();
+    let mut beginning = Vec::new();
+    while !old.is_empty() && old.front() == new.front() {
+        new.pop_front();
+        beginning.extend(old.pop_front());
+    }
+    while !old.is_empty() && old.back() == new.back() {
+        old.pop_back();
+        new.pop_back();
+    }
+    // A number says nothing without its keyword.
+    let is_number = |words: &VecDeque<&str>| {
+        words
+            .front()
+            .is_some_and(|word| word.starts_with(|letter: char| letter.is_ascii_digit()))
+    };
+    if beginning.len() > 2
+        && is_number(&old)
+        && is_number(&new)
+        && let Some(keyword) = beginning.pop()
+    {
+        old.push_front(keyword);
+        new.push_front(keyword);
+    }
+    if beginning.is_empty() {
+        return None;
+    }
+    beginning.truncate(2);
+    let [old, new] = [old, new].map(|words| Vec::from(words).join(" "));
+    let edit = match (old.is_empty(), new.is_empty()) {
+        (true, _) => format!("`{new}` added to"),
+        (_, true) => format!("`{old}` removed from"),
+        _ => format!("`{old}` → `{new}` in"),
+    };
+    Some((
+        edit,
+        format!("`{}`", beginning.join(" ").trim_end_matches(" =")),
+    ))
 }
 
 /// `key old → new` for each key in which two definitions differ; what was lost comes first.
@@ -301,4 +368,38 @@ fn changed_policy(from: &EffectivePolicy, to: &EffectivePolicy) -> String {
     }
     parts.extend(changed_keys(&from.definition, &to.definition));
     parts.join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::changed_lines;
+    use crate::Shown;
+    use rstest::rstest;
+
+    #[rstest]
+    #[case(
+        "server a h:5672 check",
+        "server a h:15672 check",
+        "`h:5672` → `h:15672` in `server a`"
+    )]
+    #[case(
+        "server a h:1 check\nserver b i:1 check",
+        "server a h:1 check send-proxy\nserver b i:1 check send-proxy",
+        "`send-proxy` added to `server a`, `server b`"
+    )]
+    #[case(
+        "server a h:1 maxconn 500 check",
+        "server a h:1 maxconn 5 check",
+        "`maxconn 500` → `maxconn 5` in `server a`"
+    )]
+    #[case("heartbeat = 60", "heartbeat = 0", "`60` → `0` in `heartbeat`")]
+    #[case("nopreempt", "priority 9", "`nopreempt` → `priority 9`")]
+    fn only_the_words_that_differ_are_quoted(
+        #[case] from: &str,
+        #[case] to: &str,
+        #[case] told: &str,
+    ) {
+        let [from, to] = [from, to].map(|text| text.lines().map(Shown::new).collect::<Vec<_>>());
+        assert_eq!(changed_lines(&from, &to), told);
+    }
 }

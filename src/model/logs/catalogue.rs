@@ -10,7 +10,7 @@ use crate::text::Shown;
 
 /// Where a text has its meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Scope {
+pub enum LogScope {
     /// The failed start of any program.
     Start,
     /// The failed boot of a broker.
@@ -35,7 +35,7 @@ pub enum NamedRunbook {
 
 struct Row {
     text: LogText,
-    scopes: &'static [Scope],
+    scopes: &'static [LogScope],
     fault: Option<StartFault>,
     runbook: Option<NamedRunbook>,
     /// A line has all of these, in lower case; `|` separates alternatives.
@@ -97,7 +97,7 @@ fn search<'a>(
 
 impl LogText {
     /// What one entry says in this scope.
-    pub fn of_entry(entry: &str, scope: Scope) -> Option<Self> {
+    pub fn of_entry(entry: &str, scope: LogScope) -> Option<Self> {
         let lower = entry.to_ascii_lowercase();
         let mut rows = rows::ROWS.iter();
         rows.find(|row| row.scopes.contains(&scope) && row.place_in(&lower).is_some())
@@ -105,7 +105,7 @@ impl LogText {
     }
 
     /// All that the errors of one attempt say in these scopes. One fault causes others, so the first counts.
-    pub(super) fn all_in<'a>(errors: &'a [Shown], scopes: &[Scope]) -> Vec<FoundText<'a>> {
+    pub(super) fn all_in<'a>(errors: &'a [Shown], scopes: &[LogScope]) -> Vec<FoundText<'a>> {
         search(errors.iter(), |row| {
             row.scopes.iter().any(|scope| scopes.contains(scope))
         })
@@ -122,7 +122,7 @@ impl LogText {
         self.row().place_in(&entry.to_ascii_lowercase()).is_some()
     }
 
-    pub(super) fn has_scope(self, scope: Scope) -> bool {
+    pub(super) fn has_scope(self, scope: LogScope) -> bool {
         self.row().scopes.contains(&scope)
     }
 

@@ -40,7 +40,7 @@ pub enum ReplicaState {
     Stuck,
     /// Its Erlang VM answers, but has no process for it.
     Dead,
-    /// It did not answer in time, as while it reads its log.
+    /// It did not answer in time, as while it reads its log, or its leader cannot reach it.
     Silent,
     /// It runs, but its queue has no leader.
     Leaderless,

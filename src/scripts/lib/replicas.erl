@@ -36,11 +36,18 @@ Follow = fun
         case catch element(2, hd(rpc:call(N, ets, lookup, [ra_state, Name], 3000))) of receive_snapshot -> behind; _ -> stuck end;
     Again(Server, Goal, First, _, Tries) -> timer:sleep(250), Again(Server, Goal, First, Ask(Server), Tries - 1)
 end,
+% A sound replica stands still too if its leader cannot reach it, and the members notice that only a minute later.
+UnlessCutOff = fun
+    (stuck, N, Leaders) ->
+        case [L || L <- Leaders, rpc:call(L, rpc, call, [N, erlang, node, [], 2000], 3000) =/= N] of [] -> stuck; _ -> silent end;
+    (State, _, _) -> State
+end,
 StatesOf = fun(Q) ->
     {Name, _} = amqqueue:get_pid(Q),
     Answers = [{N, Ask({Name, N})} || N <- NodesOf(Q)],
     Goal = case [Index || {N, {Index, {_, L}}} <- Answers, L =:= N] of [] -> none; Led -> lists:max(Led) end,
-    maps:from_list([{N, Follow({Name, N}, Goal, Answer, Answer, 8)} || {N, Answer} <- Answers])
+    Leaders = [N || {N, {_, {_, L}}} <- Answers, L =:= N],
+    maps:from_list([{N, UnlessCutOff(Follow({Name, N}, Goal, Answer, Answer, 8), N, Leaders)} || {N, Answer} <- Answers])
 end,
 NoteOf = fun(N) -> list_to_atom("rmqtop-replica-repair-" ++ atom_to_list(N)) end,
 % The name is stored as an atom, and from 4.4 as a binary, so a look-up by either can miss it.

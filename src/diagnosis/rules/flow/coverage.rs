@@ -17,8 +17,8 @@ pub(crate) const CHECK: Check = define_check! {
         title: "message flow is not fully checked",
         impact: "Unroutable messages, full or growing queues, or dead links may go unreported",
         needs: "Nothing: the evidence says what is missing.",
-        next: "Enable what the evidence names. With more than 2000 queues, name the important ones in \
-            `thresholds.queues`.",
+        next: "Wait for the next answer if the last one is old, or enable what the evidence says is off. With more \
+            than 2000 queues, name the important ones in `thresholds.queues`.",
         origin: "A rule of rmqtop: missing data never counts as healthy.",
     }
     S18 [Late, Note] {

@@ -6,6 +6,7 @@ mod remedy;
 pub(crate) use remedy::{needs_permission, of_dead_letters, on_queue, silent_client};
 
 use super::clients;
+use crate::causes::cause::Cause;
 use crate::findings::accepted::capped;
 
 use crate::findings::finding::{Finding, Root};
@@ -322,4 +323,15 @@ fn has_recovered(model: &Model, found: &Undrained<'_>) -> bool {
             model.has_drained(&queue, found.queue.figures.messages.unwrap_or(0))
         }
     }
+}
+
+/// What is seen to keep this queue from draining, even if that is no finding yet.
+pub(crate) fn obstacle(model: &Model, queue: &Subject, now: Moment) -> Option<Cause> {
+    let undrained = model.undrained_queues(now);
+    let found = undrained
+        .iter()
+        .find(|found| found.queue.subject() == *queue)?;
+    remedy::causes(model, found, now)
+        .into_iter()
+        .find(|cause| cause.fact().is_some())
 }

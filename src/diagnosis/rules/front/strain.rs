@@ -5,6 +5,7 @@ use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::restart::recent_start;
 use crate::rules::{Rule, define_check};
+use rmqtop_model::changes::span;
 use rmqtop_model::haproxy::counters::SPAN;
 use rmqtop_model::text::format::{age, rate};
 use rmqtop_model::text::words::count;
@@ -131,11 +132,7 @@ fn flapping(
     );
     let changed = Duration::from_secs(server.last_change_s?);
     let is_up = matches!(server.status, ServerStatus::Up(_));
-    let has_restarted = || {
-        model
-            .member_behind(on, server)
-            .is_some_and(|(node, _)| recent_start(&model.node(node, now)).is_some())
-    };
+
     let (severity, title) = if downs >= OFTEN {
         (
             Severity::Warning,
@@ -151,7 +148,7 @@ fn flapping(
             Severity::Info,
             format!("{name} may be flapping: it went DOWN {total} times"),
         )
-    } else if is_up && changed < SPAN && total > 0 && !has_restarted() {
+    } else if is_up && changed < SPAN && total > 0 && !was_away(model, on, server, now) {
         (
             Severity::Info,
             format!("{name} was out of rotation in the last five minutes"),
@@ -275,4 +272,16 @@ fn errors(
         )
         .evidence(lines),
     )
+}
+
+/// The restart or maintenance of its member is no fault of a server.
+fn was_away(model: &Model, on: &HostName, server: &ServerRow, now: Moment) -> bool {
+    let Some((node, _)) = model.member_behind(on, server) else {
+        return false;
+    };
+    let has_changed = model
+        .changes
+        .of_member(node)
+        .is_some_and(|change| span::between(change.at, now.wall) < SPAN);
+    has_changed || recent_start(&model.node(node, now)).is_some()
 }

@@ -134,7 +134,8 @@ pub(super) fn explain(
     };
     // A repair needs the majority that the return of this member brings.
     if let Some(first) = away.first().filter(|_| *trouble != QueueTrouble::Thin) {
-        let finding = finding.causes(is_damaged(model, node, now).then(|| crashed(&idle)));
+        let finding =
+            finding.causes(is_damaged(model, node, now).then(|| damage(model, &idle, now)));
         return finding.follows(Root::member(first));
     }
     let quorum = rows
@@ -167,7 +168,7 @@ pub(super) fn explain(
         ),
     };
     finding.causes([
-        crashed(&idle),
+        damage(model, &idle, now),
         NextStep::Manual(advice!(
             "if the log of {node} blames its disk or its limits, correct that, and \
              {}. If the files are damaged: {}",
@@ -178,11 +179,22 @@ pub(super) fn explain(
     ])
 }
 
-fn crashed(nodes: &[&NodeName]) -> Cause {
-    Fact::ReplicasCrashed {
-        nodes: nodes.iter().copied().cloned().collect(),
+fn damage(model: &Model, nodes: &[&NodeName], now: Moment) -> Cause {
+    let mut groups = model
+        .replica_report(now)
+        .into_iter()
+        .flat_map(|report| &report.groups);
+    let has_crashed = groups.any(|group| {
+        nodes
+            .iter()
+            .any(|node| group.replicas.get(*node) == Some(&ReplicaState::Dead))
+    });
+    let nodes = nodes.iter().copied().cloned().collect();
+    if has_crashed {
+        Fact::ReplicasCrashed { nodes }.into()
+    } else {
+        Fact::ReplicasStuck { nodes }.into()
     }
-    .into()
 }
 
 /// A member stops its replicas for maintenance too, and starts them last, so only a later report is proof.
@@ -221,7 +233,7 @@ fn repair(finding: Finding, model: &Model, node: &NodeName, now: Moment) -> Find
             then
         )));
     }
-    offer(finding.causes([crashed(&[node])]), model, node)
+    offer(finding.causes([damage(model, &[node], now)]), model, node)
 }
 
 fn offer(finding: Finding, model: &Model, node: &NodeName) -> Finding {

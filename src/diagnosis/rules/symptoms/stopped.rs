@@ -273,15 +273,16 @@ fn has_resumed(model: &Model, stop: &Stop, now: Moment) -> bool {
             .filter(|row| stop.vhost.as_ref().is_none_or(|vhost| row.vhost == *vhost));
         !stop.silence.is_total && own.any(|row| rate(row.figures()) > Some(0.0))
     };
+    // Deliveries alone may be a loop, or a consumer that hoards.
+    let keeps_up = |figures: QueueFigures| figures.messages == Some(0) && figures.delivered >= half;
     match stop.activity {
         StoppedActivity::Publishing if stop.vhost.is_none() => {
             model.totals.seen_at() > model.flow.seen_at() && model.figures(now).publish_rate >= half
         }
-        StoppedActivity::Publishing => figures.is_some_and(|figures| figures.published >= half),
-        // Deliveries alone may be a loop, or a consumer that hoards.
-        StoppedActivity::Consuming | StoppedActivity::Arriving => {
-            figures.is_some_and(|figures| figures.messages == Some(0) && figures.delivered >= half)
+        StoppedActivity::Publishing => {
+            figures.is_some_and(|figures| figures.published >= half || keeps_up(figures))
         }
+        StoppedActivity::Consuming | StoppedActivity::Arriving => figures.is_some_and(keeps_up),
         StoppedActivity::Sending => counts(|figures| figures.published),
         StoppedActivity::Receiving => counts(|figures| figures.delivered),
     }

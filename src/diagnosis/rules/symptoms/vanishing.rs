@@ -3,6 +3,7 @@
 
 use super::{queue_label, seconds};
 use crate::causes::cause::{Cause, NextStep};
+use crate::causes::fact::Fact;
 use crate::findings::accepted::capped;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
@@ -10,6 +11,7 @@ use crate::rules::broker::slow;
 use crate::rules::flow::{clients, drain};
 use crate::rules::{Rule, define_check};
 use rmqtop_forecast::routing::topology;
+use rmqtop_model::ChangeKind;
 use rmqtop_model::definitions::catalog::exchange_name;
 use rmqtop_model::text::format::{age, rate};
 use rmqtop_model::text::words::some;
@@ -243,6 +245,37 @@ impl<'a> Loss<'a> {
         advice!("raise or remove `{key}` in {}", places.join(" or "))
     }
 
+    /// If the last change of its policy has taken its dead-letter exchange away.
+    fn lost_dead_lettering(&self, model: &Model) -> Option<Cause> {
+        let queue = [self.queue.subject()];
+        let last = model
+            .changes_of(&queue)
+            .find(|change| matches!(change.kind, ChangeKind::QueuePolicy { .. }))?;
+        let ChangeKind::QueuePolicy { from, to, .. } = &last.kind else {
+            return None;
+        };
+        if self.fate != Fate::Dropped || !from.definition.raw().contains("\"dead-letter-exchange\"")
+        {
+            return None;
+        }
+        let former = from.policy.clone()?;
+        let step = if let Some(policy) = &to.policy {
+            advice!(
+                "give {policy} that `dead-letter-exchange` too, or narrow its pattern ({})",
+                Runbook::PolicySet.named()
+            )
+        } else {
+            advice!("set {former} again ({})", Runbook::PolicySet.named())
+        };
+        Some(
+            Fact::DeadLetteringLost {
+                from: former,
+                to: to.policy.clone(),
+            }
+            .then(step),
+        )
+    }
+
     fn cause(&self, model: &Model) -> Cause {
         let queue = self.queue;
         let who = if queue.clients().is_empty() {
@@ -357,7 +390,7 @@ impl<'a> Loss<'a> {
             self.exit()
         );
         let balance = format!(
-            "in the last {}: {} left unconsumed, {} consumed, {} redelivered; it has gone on for about {} or more",
+            "in the last {}: {} left unconsumed, {} consumed, {} redelivered; some have left unconsumed for about {} or more",
             seconds(deficit.span),
             deficit.missing,
             deficit.finished,
@@ -379,6 +412,7 @@ impl<'a> Loss<'a> {
             finding
                 .evidence([self.destination(), balance])
                 .evidence(clients::whereabouts(model, queue.clients()))
+                .causes(self.lost_dead_lettering(model))
                 .causes(self.rerouting(model).map(NextStep::Manual))
                 .causes((!is_delay).then(|| self.cause(model)))
                 .also_about(

@@ -62,7 +62,7 @@ fn a_rejected_advert_is_the_cause_of_a_split(#[case] log: &[&str], #[case] is_ca
 #[rstest]
 #[case::they_arrive(
     true,
-    "cause not known: the adverts of rabbit-node1 reach rabbit-node2"
+    "cause not known: the adverts of rabbit-node1 arrive at the network interface of rabbit-node2"
 )]
 #[case::they_do_not(false, "the adverts of rabbit-node1 do not reach rabbit-node2")]
 fn captures_show_where_adverts_are_lost(#[case] arrive: bool, #[case] cause: &str) {

@@ -4,6 +4,7 @@ use super::queues::LastQueues;
 use super::{Compared, Look};
 use crate::changes::change::{ChangeKind, ObjectKind, ObjectPlace, placed};
 use crate::definitions::vhost::DETOUR;
+use crate::queues::family;
 use crate::text::format::age;
 use crate::{Bound, Catalog, QueueName, QueueRow, Routing, Shown, Subject, VhostName};
 use std::collections::BTreeMap;
@@ -96,7 +97,10 @@ fn expiry(place: &ObjectPlace, within: &LastQueues) -> Option<String> {
 }
 
 pub(super) fn is_temporary(queue: &QueueRow) -> bool {
-    queue.exclusive == Some(true) || queue.name.0.raw().starts_with("amq.gen-")
+    let name = queue.name.0.raw();
+    // Libraries such as Celery's make a transient queue with an id in its name for each reply.
+    let is_generated = queue.durable == Some(false) && family::pattern(name) != name;
+    queue.exclusive == Some(true) || name.starts_with("amq.gen-") || is_generated
 }
 
 pub(super) fn is_ours(queue: &QueueName) -> bool {
@@ -124,10 +128,9 @@ fn queues(rows: &[QueueRow]) -> Objects {
 
 /// Whether the bindings of this queue are worth recording.
 fn is_lasting(queues: &Objects, vhost: &VhostName, name: &QueueName) -> bool {
-    match queues.get(&(ObjectKind::Queue, placed(name, vhost))) {
-        Some((_, place)) => !place.is_temporary,
-        None => !is_ours(name) && !name.0.raw().starts_with("amq.gen-"),
-    }
+    queues
+        .get(&(ObjectKind::Queue, placed(name, vhost)))
+        .is_some_and(|(_, place)| !place.is_temporary)
 }
 
 fn catalogued(catalog: &Catalog, queues: &Objects) -> Objects {

@@ -1,6 +1,6 @@
 //! The error texts of RabbitMQ 3.8 to 4.4, Erlang, HAProxy and keepalived. The first row that matches wins.
 
-use super::{NamedRunbook, Row, Scope};
+use super::{LogScope, NamedRunbook, Row};
 use crate::logs::boot_faults::StartFault;
 
 macro_rules! optional {
@@ -12,7 +12,7 @@ macro_rules! optional {
     };
 }
 
-/// Each row is `Name in Scope & Scope as StartFault by NamedRunbook: [signs] => meaning, remedy;`.
+/// Each row is `Name in LogScope & LogScope as StartFault by NamedRunbook: [signs] => meaning, remedy;`.
 macro_rules! catalogue {
     ($($name:ident in $($scope:ident)&+ $(as $fault:ident)? $(by $runbook:ident)?: $signs:tt => $meaning:expr, $remedy:expr;)+) => {
         /// A well-known error text.
@@ -21,7 +21,7 @@ macro_rules! catalogue {
 
         pub(super) const ROWS: &[Row] = &[$(Row {
             text: LogText::$name,
-            scopes: &[$(Scope::$scope),+],
+            scopes: &[$(LogScope::$scope),+],
             fault: optional!($(StartFault::$fault)?),
             runbook: optional!($(NamedRunbook::$runbook)?),
             signs: &$signs,

@@ -7,7 +7,7 @@ use crate::haproxy::state::Front;
 use crate::hosts::config_check::ConfigVerdict;
 use crate::hosts::start_report::{Failure, Flag, Inspection};
 use crate::logs::boot_faults::StartFault;
-use crate::logs::catalogue::{FoundText, LogText, Scope};
+use crate::logs::catalogue::{FoundText, LogScope, LogText};
 use crate::logs::lines::Program;
 use crate::text::Shown;
 
@@ -110,13 +110,13 @@ pub(super) fn recognise(
     failure: &Failure,
 ) -> Option<Diagnosis> {
     let errors = failure.errors.as_slice();
-    let all = LogText::all_in(errors, &[Scope::Start, Scope::Boot]);
+    let all = LogText::all_in(errors, &[LogScope::Start, LogScope::Boot]);
     // Any step of a boot can fail on a file that it may not use, and that is then the cause.
     let is_own_boot_error = startup.program == Program::Broker
         && !failure.is_after_boot()
         && all.iter().all(|found| found.text != LogText::FileDenied);
     for found in all {
-        if found.text.has_scope(Scope::Boot) && !is_own_boot_error {
+        if found.text.has_scope(LogScope::Boot) && !is_own_boot_error {
             continue;
         }
         let attempt = Attempt {
@@ -175,7 +175,7 @@ pub(super) fn last_resort(
     if startup.program != Program::Broker {
         return None;
     }
-    let Some(found) = LogText::all_in(&failure.errors, &[Scope::LastResort])
+    let Some(found) = LogText::all_in(&failure.errors, &[LogScope::LastResort])
         .into_iter()
         .next()
     else {

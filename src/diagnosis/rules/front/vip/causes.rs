@@ -270,7 +270,7 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
         pair.and_then(|(low, high)| Some((low, high, model.hears(low, high, address, now)?)));
     match heard {
         Some((low, high, true)) => Cause::unexplained(format!(
-            "the adverts of {high} reach {low}, which does not give way"
+            "the adverts of {high} arrive at the network interface of {low}; its firewall drops them, or its keepalived ignores them"
         )),
         Some((low, high, false)) => Fact::AdvertsLost {
             from: (*high).clone(),

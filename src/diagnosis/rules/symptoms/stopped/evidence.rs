@@ -17,6 +17,7 @@ use rmqtop_model::{
     CausalLink, ClientError, ErrorReason, Footprint, IdleChannel, Model, Moment, Ordered,
     StoppedActivity, Thing,
 };
+use rmqtop_runbooks::{Runbook, advice};
 
 const QUOTED: usize = 2;
 
@@ -31,56 +32,23 @@ pub(super) fn add(
     if episode.is_one_flow() {
         finding = finding.touching(publishers(model, &channels));
     }
-    let is_of_consumers = finding.activity == Some(StoppedActivity::Consuming);
-    // A job that ends leaves its bindings.
-    if !is_of_consumers && changed::has_lost_binding(model, &finding, now) {
-        finding.severity = Severity::Warning;
-    }
-    let effect = footprints::of_effect(model, &finding, now);
-    let link = |error: &ClientError| {
-        Footprint::around(error.first, 0, 0)
-            .touching(footprints::of_error(error))
-            .touching([Thing::Path])
-            .link_to(&effect)
-    };
-    let mut errors = model.errors_beginning(
-        &(episode.seconds_ago.saturating_sub(10)..=episode.seconds_ago + SAMPLE_LAG),
-        now,
-    );
-    errors.retain(|error| {
-        error.reason != ErrorReason::Probe
-            && !repeats::is_refused_login(error)
-            && link(error).is_some()
-    });
-    errors.order_by_key(|error| (error.vhost.is_none(), !error.is_harmful));
-
-    // A publisher's wait does not keep consumers from what is there.
-    let waiting = channels
-        .iter()
-        .filter(|channel| channel.uncommitted > 0 || !is_of_consumers)
-        .find_map(|channel| of_channel(model, channel));
-    let failed = errors
-        .iter()
-        .filter(|error| error.latest.misses_peers() || link(error) > Some(CausalLink::Coincides))
-        .find_map(|error| of_error(model, error));
-    let queue = model
-        .sampled_queues(now)
-        .iter()
-        .find(|queue| is_of_consumers && queue.subject() == finding.subject);
-    let silent = queue.and_then(|queue| drain::silent_client(model, queue.clients()));
-    if let Some(cause) = waiting.or(failed).or(silent) {
+    let errors = errors_at_onset(model, &finding, episode, now);
+    if let Some(cause) = fault(model, &finding, &channels, &errors, now) {
         finding.severity = Severity::Warning;
         finding.causes = vec![cause];
+    } else if finding.activity == Some(StoppedActivity::Consuming)
+        && let Some(cause) = drain::obstacle(model, &finding.subject, now)
+    {
+        finding.causes = vec![cause];
     }
-    // Nor does a job that ends leave an error in its virtual host. That proves no cause, though.
+    // A job that ends leaves no error in its virtual host. That proves no cause, though.
     let vhosts = episode.vhosts();
-    let is_whole_vhost = !matches!(finding.subject, Subject::Queue { .. });
-    if is_whole_vhost
-        && errors.iter().any(|error| {
-            error.is_harmful
-                && error.vhost.is_some()
-                && error.vhost.iter().eq(vhosts.iter().copied())
-        })
+    let is_in_vhost = |error: &ClientError| {
+        error.vhost.is_some() && error.vhost.iter().eq(vhosts.iter().copied())
+    };
+    if errors
+        .iter()
+        .any(|(error, _)| error.is_harmful && is_in_vhost(error))
     {
         finding.severity = Severity::Warning;
     }
@@ -93,7 +61,76 @@ pub(super) fn add(
     });
     finding
         .evidence(connected)
-        .evidence(errors.iter().take(QUOTED).map(quote))
+        .evidence(errors.iter().take(QUOTED).map(|(error, _)| quote(error)))
+}
+
+/// The entries that began with the stop, and can concern it; the most telling first.
+fn errors_at_onset(
+    model: &Model,
+    finding: &Finding,
+    episode: &Episode<'_>,
+    now: Moment,
+) -> Vec<(ClientError, CausalLink)> {
+    let effect = footprints::of_effect(model, finding, now);
+    let is_one_queue = matches!(finding.subject, Subject::Queue { .. });
+    let mut errors = Vec::new();
+    for error in model.errors_beginning(
+        &(episode.seconds_ago.saturating_sub(10)..=episode.seconds_ago + SAMPLE_LAG),
+        now,
+    ) {
+        let own = Footprint::around(error.first, 0, 0)
+            .touching(footprints::of_error(&error))
+            .touching([Thing::Path]);
+        let Some(link) = own.link_to(&effect) else {
+            continue;
+        };
+        let is_of_another_client =
+            is_one_queue && link == CausalLink::Coincides && error.user.is_some();
+        if !is_of_another_client
+            && error.reason != ErrorReason::Probe
+            && !repeats::is_refused_login(&error)
+        {
+            errors.push((error, link));
+        }
+    }
+    errors.order_by_key(|(error, _)| (error.vhost.is_none(), !error.is_harmful));
+    errors
+}
+
+/// A cause that shows that this is not merely the end of a job.
+fn fault(
+    model: &Model,
+    finding: &Finding,
+    channels: &[&IdleChannel],
+    errors: &[(ClientError, CausalLink)],
+    now: Moment,
+) -> Option<Cause> {
+    let is_of_consumers = finding.activity == Some(StoppedActivity::Consuming);
+    // A publisher's wait does not keep consumers from what is there.
+    let mut waiting = channels
+        .iter()
+        .filter(|channel| channel.uncommitted > 0 || !is_of_consumers);
+    let mut linked = errors
+        .iter()
+        .filter(|(error, link)| error.latest.misses_peers() || *link > CausalLink::Coincides);
+    let of_clients = waiting
+        .find_map(|channel| of_channel(model, channel))
+        .or_else(|| linked.find_map(|(error, _)| of_error(model, error)));
+    if of_clients.is_some() {
+        return of_clients;
+    }
+    if is_of_consumers {
+        let queue = model
+            .sampled_queues(now)
+            .iter()
+            .find(|queue| queue.subject() == finding.subject)?;
+        return drain::silent_client(model, queue.clients());
+    }
+    let name = changed::lost_binding(model, finding, now)?;
+    Some(Fact::BindingRemoved { name }.then(advice!(
+        "unless that was intended, add it again with {}",
+        Runbook::Bind.named()
+    )))
 }
 
 fn idle_channels<'m>(model: &'m Model, episode: &Episode<'_>, now: Moment) -> Vec<&'m IdleChannel> {

@@ -86,8 +86,8 @@ pub(super) fn step(model: &Model, stop: &Stop, episode: &Episode<'_>) -> String 
              address and port; restart those that do not reconnect"
         }
         (StoppedActivity::Publishing, Some(_)) if stop.queue.is_some() => &format!(
-            "read the publisher's log, and restart it if it hangs; if it still publishes, \
-             {} shows where its messages go",
+            "see with {} whether its publisher still sends, and where to; then check the queue's bindings, or \
+             the publisher's log",
             list("publishers")
         ),
         _ => &format!(
