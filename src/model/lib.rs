@@ -138,7 +138,7 @@ pub use messages::pairs::PairError;
 pub use messages::{Body, Death, Looked, Message, Start, Tapped};
 pub use metrics::flow::{
     ChannelUse, CloseLook, ConsumingClient, DatedSamples, ExchangeFlow, FlowReport, QueueFlow,
-    SampleSeries, Samples, StalledReader, Totals, Unrouted,
+    RoutedSpell, SampleSeries, Samples, StalledReader, Totals, Unrouted,
 };
 pub use metrics::history::{MetricsHistory, MetricsSample};
 pub use metrics::stops::{IdleChannel, Silence, Stop, StoppedActivity};

@@ -178,6 +178,7 @@ fn says_nothing_new(finding: &Finding, kind: &ChangeKind) -> bool {
         }
         ChangeKind::Server { .. } => matches!(finding.subject, Subject::Server { .. }),
         ChangeKind::Program { .. } => finding.rule == Rule::H1,
+        ChangeKind::Consumers { .. } => finding.lacks_input(),
         _ => false,
     }
 }
@@ -216,11 +217,16 @@ fn closeness(
 
 fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
     let subjects = subjects(finding);
-    let onset = onset(finding, now);
+    // What was set after the first turn of a returning fault may well be its repair.
+    let onset_for = |change: &Change| match finding.span.began {
+        Some(began) if is_setting(&change.kind) => began,
+        _ => onset(finding, now),
+    };
     let mut near = Vec::new();
     for change in model.changes.entries() {
         // What was there at the first look may be days old.
         let is_dated = finding.span.began.is_some() || change.at >= model.changes.since();
+        let onset = onset_for(change);
         if !is_dated
             || !is_near(change, onset, OF_SETTINGS)
             || says_nothing_new(finding, &change.kind)
@@ -254,7 +260,13 @@ fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
     }
     let describe = |change: &Change| NearChange {
         kind: Some(change.kind.clone()),
-        when: when(model, finding, change.earliest(), change.at, onset),
+        when: when(
+            model,
+            finding,
+            change.earliest(),
+            change.at,
+            onset_for(change),
+        ),
         words: change.kind.to_string(),
     };
     listed.into_iter().map(describe).collect()

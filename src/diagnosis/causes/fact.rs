@@ -130,7 +130,7 @@ facts! {
     ConsumerDropped { consumer: String, every: Duration } in Log
         => ("{consumer} loses its connection about every {}, before it has finished a message", age(*every));
     Redelivers { consumer: String } in Flow
-        => ("a redelivery loop: {consumer} fails on a message, and requeues it or loses its channel");
+        => ("a redelivery loop: {consumer} finishes no message, but requeues it or loses its channel");
     RepeatsWork { consumer: String, pace: MessageRates } in Flow
         => ("{consumer} repeats its work: {} are delivered again, and {} are finished", rate(pace.redelivered), rate(pace.finished));
     SlowConsumers { pace: MessageRates } in Flow

@@ -130,6 +130,11 @@ impl ChangeLog {
         self.last.clients.wants_new_list
     }
 
+    /// Whether the VIP has ever accepted a connection from this machine.
+    pub fn was_vip_open(&self) -> bool {
+        self.last.front.was_vip_open
+    }
+
     /// Forgets what the next readings would be compared with.
     pub(crate) fn forget_last_states(&mut self) {
         *self.last = LastStates::default();

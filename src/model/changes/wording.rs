@@ -253,9 +253,8 @@ fn changed_lines(from: &[Shown], to: &[Shown]) -> String {
         ([], []) => "a password or a comment changed".to_owned(),
         ([], _) => format!("added {}", quoted(to)),
         (_, []) => format!("removed {}", quoted(from)),
-        _ => {
-            changed_words(from, to).unwrap_or_else(|| format!("{} → {}", quoted(from), quoted(to)))
-        }
+        _ => changed_words(from, to)
+            .unwrap_or_else(|| format!("removed {}; added {}", quoted(from), quoted(to))),
     }
 }
 
@@ -393,7 +392,7 @@ mod tests {
         "`maxconn 500` → `maxconn 5` in `server a`"
     )]
     #[case("heartbeat = 60", "heartbeat = 0", "`60` → `0` in `heartbeat`")]
-    #[case("nopreempt", "priority 9", "`nopreempt` → `priority 9`")]
+    #[case("nopreempt", "priority 9", "removed `nopreempt`; added `priority 9`")]
     fn only_the_words_that_differ_are_quoted(
         #[case] from: &str,
         #[case] to: &str,

@@ -215,12 +215,13 @@ impl ErrorGroup {
         }
     }
 
-    /// Whether the last connection was opened before the first error. The broker notices a dead connection only two timeouts
+    /// Whether even the youngest connection was opened before the first error. The broker notices a dead connection only two timeouts
     /// later, so one past fault ends many, one after the other. Only a new connection shows that a fault goes on.
     fn ends_old_connections(&self) -> bool {
         let first = self.counts.keys().next_back();
         self.lifetimes
-            .last()
+            .iter()
+            .min()
             .zip(first)
             .is_some_and(|(lifetime, first)| self.last() + lifetime > first + BURST)
     }

@@ -337,8 +337,8 @@ impl Totals {
         )
     }
 
-    /// For how long no message has been unroutable, if that followed a steady loss and publishing went on.
-    pub fn routed_for(&self, of_vhost: Option<&Unrouted>) -> Option<Duration> {
+    /// For how long no message has been unroutable, if publishing went on.
+    pub fn routed_for(&self, of_vhost: Option<&Unrouted>) -> Option<RoutedSpell> {
         let losses = of_vhost.map_or_else(
             || self.dropped.clone().plus(self.returned.clone()).rises(),
             |own| own.messages.rises(),
@@ -346,8 +346,10 @@ impl Totals {
         let is_lossy = |step: &usize| losses.get(*step) > Some(&0);
         let quiet = (0..losses.len()).find(is_lossy)?;
         let was_steady = (quiet..quiet + 3).all(|step| is_lossy(&step));
-        (was_steady && quiet >= 2 && self.published.increase(quiet - 1) > 0)
-            .then(|| STEP * u32::try_from(quiet).unwrap_or(0))
+        (quiet >= 2 && self.published.increase(quiet - 1) > 0).then(|| RoutedSpell {
+            length: STEP * u32::try_from(quiet).unwrap_or(0),
+            ends_steady_loss: was_steady,
+        })
     }
 
     /// New connections per second, if there were too many in each of the last minutes. Closed ones are
@@ -412,6 +414,14 @@ impl Model {
             .find(|it| it.stuck_letters > 0 && it.name == row.name && it.vhost == row.vhost)
             .map(|it| it.stuck_letters)
     }
+}
+
+/// The time since the last unroutable message.
+#[derive(Debug, Clone, Copy)]
+pub struct RoutedSpell {
+    pub length: Duration,
+    /// Otherwise it may only lie between two runs of a job.
+    pub ends_steady_loss: bool,
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ outage_is_ended() { # fault cause remedy
     follow_advice store_is_served "next: $3" mend_store
 }
 
-MISMATCH='billing \(user guest\) declares the queue shop.orders with x-message-ttl = 60000, but it exists without x-message-ttl'
+MISMATCH='billing \(user guest\) declared the queue shop.orders with x-message-ttl = 60000, but it existed without x-message-ttl'
 REDECLARE='change the application to declare the queue shop.orders without x-message-ttl'
 
 case_a_bad_deployment_is_named_and_its_advice_ends_the_outage() {
@@ -76,7 +76,7 @@ case_advice_ends_the_outages_that_applications_cause() {
     local limit
     open_store
     start habits store habits "$LAB_VIP:5671"
-    eventually 40 "healthy habits are noted" check_matches '^info .*job .* keeps asking for the queue shop.optional'
+    eventually 40 "healthy habits are noted" check_matches '^info .*job .* asked for the queue shop.optional'
     expect_code 0
 
     deploy argument
@@ -93,11 +93,11 @@ case_advice_ends_the_outages_that_applications_cause() {
 
     outage_is_ended heartbeat 'billing .* missed heartbeats' 'make the application keep its connection served'
     eventually 60 "the finding ends" no_application_is_blamed
-    outage_is_ended tag 'billing .* acknowledges messages twice' 'make the application acknowledge each message once'
+    outage_is_ended tag 'billing .* acknowledged messages twice' 'make the application acknowledge each message once'
     eventually 40 "the finding ends" no_application_is_blamed
     outage_is_ended tag-once 'billing .* has not consumed since' 'restart the application'
     eventually 40 "the finding ends" no_application_is_blamed
-    outage_is_ended exchange 'checkout .* the exchange shop.events, which does not exist' '.*correct the name'
+    outage_is_ended exchange 'checkout .* the exchange shop.events, which did not exist' '.*correct the name'
     eventually 40 "the finding ends" no_application_is_blamed
     limit=$(ctl node1 eval 'element(2, application:get_env(rabbit, max_message_size)).')
     limit_messages 16777216
@@ -128,7 +128,7 @@ case_a_flood_in_the_log_hides_no_error() {
     eventually 40 "the log outgrows what is read" log_is_large
     rmqtop check --log-file "$CASE_DIR/requests"
     expect "the slow error is named" grep -qE -e "$MISMATCH" "$out"
-    expect "the flood is named" says 'user flood consumes from the queue flooded, which does not exist'
+    expect "the flood is named" says 'user flood consumed from the queue flooded, which did not exist'
     expect "it stays short" test "$(wc -l < "$out")" -lt 40
     figure "$(grep -m 1 admission "$CASE_DIR/requests" | cut -c 1-200)"
     close_store

@@ -180,7 +180,7 @@ case_adverts_show_what_keepalived_really_does() {
     expect_not "a capture in read-only mode" grep -F ' L17 ' "$CASE_DIR/read-only"
     deafen node2
     eventually 20 "two holders, and where the adverts are lost" \
-        is_first critical 'at the same time' 'rabbit-node1 reach rabbit-node2'
+        is_first critical 'at the same time' 'arrive at the network interface of rabbit-node2'
     allow_all rabbit-node2
 }
 

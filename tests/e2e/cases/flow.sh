@@ -33,9 +33,9 @@ case_messages_that_do_not_flow_are_named() {
     for _ in {1..24}; do api rabbit-node1 exchanges/%2F/amq.default/publish -d "@$CASE_DIR/large" > /dev/null; done
     ctl node1 set_disk_free_limit 100000GB
     eventually 30 "the alarm" finds D10 'disk alarm'
-    expect_not "a queue is blamed for a limit that no disk reaches" finds D10 'segment files'
+    expect_not "a queue is blamed for a limit that no disk reaches" finds D10 'unacknowledged in'
     ctl node1 set_disk_free_limit 550MB
-    eventually 60 "the queue that pins segments" finds D10 'pinned.*segment files'
+    eventually 60 "the queue that pins segments" finds D10 'unacknowledged in.*pinned'
 }
 
 case_trends_are_seen_by_a_single_check() {

@@ -95,7 +95,7 @@ case_outages_of_other_protocols_and_a_leak_are_named() {
     touch "$SITE_STATE"/hang-{erp,fraud-scoring}
     start twin mqtt_twin
     start other mqtt_twin
-    eventually 120 "the shared id" check_has '.id == "F3" and .severity == "warning" and (.title + .causes[0] | test("twin.*two MQTT clients"))'
+    eventually 120 "the shared id" check_has '.id == "F3" and .severity == "warning" and (.title + .causes[0] | test("twin.*an id that was in use"))'
     add_application_user
     put vhost-limits/%2F/max-connections '{"value":40}'
     start leak application leak "amqp://app:word@$LAB_VIP:5671/%2F"

@@ -78,7 +78,7 @@ case_refusals_of_a_user_are_named_and_end_with_the_repair() {
     put_json users/app '{"password":"another","tags":""}'
     refused_again 6
     rmqtop check
-    expect "the user is named" says 'keep refusing the login of app'
+    expect "the user is named" says 'refused the login of app'
     refused_again 60
     without_logins rmqtop check
     expect "without SSH the counters show it" says 'logins in the last'

@@ -15,7 +15,7 @@ take_the_answer() { # name to confirm
 case_frozen_programs_are_named_and_mended() {
     put_clients_to_work
     inside rabbit-node1 pkill -STOP -x haproxy
-    named_first critical 'HAProxy hangs on rabbit-node1' 'stopped or overloaded' 'HAProxy hangs on rabbit-node1'
+    named_first critical 'HAProxy hangs on rabbit-node1' 'does not answer' 'HAProxy hangs on rabbit-node1'
     take_the_answer rabbit-node1
     inside rabbit-node2 pkill -STOP -x keepalived
     eventually 20 "no standby" is_first warning 'without a standby' 'keepalived is frozen on rabbit-node2'
@@ -94,7 +94,7 @@ case_a_frozen_host_and_a_stopped_sshd_are_one_finding_each() {
     freeze rabbit-node1 0
 }
 
-is_all_down() { check_ends_with 2 && says 'RabbitMQ is probably stopped, or still starting'; }
+is_all_down() { check_ends_with 2 && says 'refuse connections on their management ports too'; }
 
 # Only the hosts know why a start fails. Without them the sentence is less exact, but no less severe.
 case_failed_starts_are_named_without_ssh() {

@@ -93,5 +93,5 @@ case_a_resting_console_on_a_busy_site_notices_a_hung_consumer_and_refused_logins
     eventually 240 "it is reported" on_screen '▲ .*hang .vhost jobs.'
     figure "a new queue's hung consumer: $((SECONDS - began)) s"
     put users/search '{"password":"another","tags":""}'
-    eventually 150 "the continued log names the user" on_screen 'refusing the login of search'
+    eventually 150 "the continued log names the user" on_screen 'refused the login of search'
 }

@@ -80,13 +80,13 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             Some(vhost)
         });
         let vhost = vhost.or(hidden.first().map(|(vhost, _)| *vhost));
-        if let Some(quiet) = flow
-            .totals
-            .routed_for(vhost.and_then(|vhost| flow.unrouted.get(vhost)))
-        {
-            finding.severity = Severity::Info;
-            finding.title = format!("{}, but none for {}", finding.title, age(quiet));
-            finding.drop_steps();
+        let own = vhost.and_then(|vhost| flow.unrouted.get(vhost));
+        if let Some(quiet) = flow.totals.routed_for(own) {
+            finding.title = format!("{}, but none for {}", finding.title, age(quiet.length));
+            if quiet.ends_steady_loss {
+                finding.severity = Severity::Info;
+                finding.drop_steps();
+            }
         }
     }
     found

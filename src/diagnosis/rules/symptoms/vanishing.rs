@@ -8,7 +8,7 @@ use crate::findings::accepted::capped;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
-use crate::rules::flow::{clients, drain};
+use crate::rules::flow::clients;
 use crate::rules::{Rule, define_check};
 use rmqtop_forecast::routing::topology;
 use rmqtop_model::ChangeKind;
@@ -319,9 +319,9 @@ impl<'a> Loss<'a> {
             ),
             MessageExit::Unknown => {
                 return Cause::not_known(advice!(
-                    "{} shows whether the publisher sets an `expiration`: raise that, or \
-                     {consume}; if it sets none, find the job that purges the queue",
-                    drain::on_queue(Runbook::QueueLook, queue).run(&model.aim)
+                    "see whether the publisher sets an `expiration`, in its code or with {} on its exchange: raise that, \
+                     or {consume}; if it sets none, find the job that purges the queue",
+                    Runbook::Tap.named()
                 ));
             }
         };

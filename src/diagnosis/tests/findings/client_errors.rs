@@ -357,3 +357,39 @@ fn a_finding_keeps_its_subject_while_others_come_and_go() {
     let both = errors("other", &MISSING.replace("mails", "a"), &[14, 12, 10]) + &own;
     assert_eq!(warnings(&both)[1], warnings(&own)[0]);
 }
+
+#[rstest]
+#[case::all_are_older_than_the_fault(900, Severity::Info)]
+#[case::one_has_failed_anew(80, Severity::Warning)]
+fn missed_heartbeats_go_on_only_if_a_new_connection_misses_them(
+    #[case] opened: i64,
+    #[case] severity: Severity,
+) {
+    let mut entries = Vec::new();
+    for (port, (login, end)) in [(1000, 100), (opened, 50), (950, 10)]
+        .into_iter()
+        .enumerate()
+    {
+        let ends = format!("10.0.0.7:{port} -> 10.0.0.1:5672 - search");
+        entries.push((login, format!("[info] <0.{port}.0> connection <0.{port}.0> ({ends}): user 'app' authenticated and granted access to vhost '/'")));
+        entries.push((
+            end,
+            format!("[error] <0.{port}.0> closing AMQP connection <0.{port}.0> ({ends}):"),
+        ));
+        entries.push((
+            end,
+            format!("[error] <0.{port}.0> missed heartbeats from client, timeout: 10s"),
+        ));
+    }
+    entries.sort_by_key(|(age, _)| -age);
+    let lines: Vec<String> = entries
+        .iter()
+        .map(|(age, text)| format!("{} {text}\n", stamp(*age)))
+        .collect();
+    let all = findings_at(&lines.concat(), NOW);
+    assert_eq!(
+        (all[0].id.as_str(), all[0].severity),
+        ("A3", severity),
+        "{all:#?}"
+    );
+}

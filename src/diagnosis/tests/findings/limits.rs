@@ -103,3 +103,18 @@ fn a_refusal_that_clients_get_too_is_not_blamed_on_the_canary(
     assert_eq!(ids(&cluster), [is(id, severity, "prod")]);
     assert!(found(&cluster)[0].title.starts_with(title));
 }
+
+#[test]
+fn a_closed_vip_port_is_a_warning_once_this_machine_has_got_in() {
+    for (first, severity) in [(false, Severity::Info), (true, Severity::Warning)] {
+        let mut cluster = healthy();
+        for is_open in [first, false] {
+            both(
+                &mut cluster,
+                &with(|report| report.vips_open = Some(is_open)),
+            );
+        }
+        let all = found(&cluster);
+        assert_eq!((all[0].id.as_str(), all[0].severity), ("D19", severity));
+    }
+}

@@ -27,6 +27,7 @@ pub(in crate::changes) struct LastFront {
     haproxies: BTreeMap<HostName, (u64, Vec<ServerStatus>)>,
     keepalived_reloads: BTreeMap<HostName, Option<Shown>>,
     checks: BTreeMap<(HostName, Shown), bool>,
+    pub(in crate::changes) was_vip_open: bool,
 }
 
 impl Model {
@@ -51,6 +52,7 @@ impl Model {
 
 impl LastFront {
     pub(super) fn compare_vips(&mut self, look: &mut Look<'_>) {
+        self.was_vip_open |= look.model.vip_is_open(look.now) == Some(true);
         for vip in look.model.vips(look.now) {
             let address = vip.address;
             let is_handover = self.compare_sole_holder(look, &vip);

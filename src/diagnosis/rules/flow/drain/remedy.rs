@@ -203,8 +203,8 @@ fn looping(
     let cause = Fact::Redelivers { consumer: who };
     let aside = if repeats.gap >= LONG_JOB {
         advice!(
-            "{}; if it is cut off during long jobs, keep its heartbeat below the idle timeout of \
-             every proxy",
+            "read in its log whether it is cut off during a long job, as for missed heartbeats, or fails on one \
+             message; for that, {}",
             aside
         )
     } else {

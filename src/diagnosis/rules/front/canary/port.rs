@@ -39,12 +39,13 @@ pub(super) fn closed(model: &Model, vip: &VipView, now: Moment) -> Option<Findin
     let sessions: u64 = servers.filter_map(|server| server.sessions).sum();
     let flow = model.current_flow(now);
     let had_clients = flow.is_some_and(|flow| flow.totals.published.increase(usize::MAX - 1) > 0);
-    // This machine may be meant to stay out.
+    // This machine may be meant to stay out, unless it has got in before.
     let silence = ports::cut_off_at_balancers(model, broker_port, now);
     let severity = match (sessions, had_clients) {
         _ if silence.is_some() => Severity::Critical,
         (0, true) => Severity::Critical,
         (0, false) => Severity::Warning,
+        _ if model.changes.was_vip_open() => Severity::Warning,
         _ => Severity::Info,
     };
     let hosts = and(model.inventory.vrrp_hosts().map(|host| &host.name));
