@@ -120,7 +120,10 @@ fn finding(kind: Disruption<'_>, times: &[Timestamp], now: Moment) -> Option<Fin
         }
         Disruption::ContactLost(node) => {
             let title = format!("{node} lost contact with its peers {often}");
-            draft(Severity::Warning, Subject::Node(node.clone()), title).step("look at its network, and at its load: the brokers' logs say how each connection ended")
+            draft(Severity::Warning, Subject::Node(node.clone()), title).step(
+                "look at its network, and at its load: the brokers' logs say how each connection \
+                 ended",
+            )
         }
         // Some sites reload it all day, and their clients stay.
         Disruption::HaproxyReloaded(host) => {

@@ -46,19 +46,28 @@ fn evidence(night: &str) -> HistoryEvidence {
     let logs = |host: &str| {
         let ahead = if host == "c" { 600 } else { 0 };
         let lines = night.lines().filter_map(|line| {
-            let [second, own, writer, text] = <[&str; 4]>::try_from(line.trim().splitn(4, ' ').collect::<Vec<_>>()).ok()?;
+            let [second, own, writer, text] =
+                <[&str; 4]>::try_from(line.trim().splitn(4, ' ').collect::<Vec<_>>()).ok()?;
             let time = at(second.parse::<i64>().unwrap() + ahead);
             let (stamp, epoch) = (time.strftime("%F %T.000000+00:00"), time.as_second());
             (own == host).then(|| match writer {
                 "broker" => format!("line {stamp} [info] <0.{}.0> {text}\n", text.len()),
-                "errors" => format!("example {epoch} {stamp} [error] <0.1.0> {text}\ncount {epoch} {epoch} {epoch} 20\n"),
-                "boot" => format!("boot {} {time}\nboot {1} {1}\n", at(-9000), at(text.parse::<i64>().unwrap() + ahead)),
+                "errors" => format!(
+                    "example {epoch} {stamp} [error] <0.1.0> {text}\ncount {epoch} {epoch} \
+                     {epoch} 20\n"
+                ),
+                "boot" => format!(
+                    "boot {} {time}\nboot {1} {1}\n",
+                    at(-9000),
+                    at(text.parse::<i64>().unwrap() + ahead)
+                ),
                 _ => format!("syslog - {epoch} {writer} {text}\n"),
             })
         });
         let now = START + 9000 + ahead;
         let output = format!(
-            "clock {now} +0000\nreach broker 1\nreach journal 1\nserver web/w 10.9.9.9:80\n{}next {now}\n",
+            "clock {now} +0000\nreach broker 1\nreach journal 1\nserver web/w 10.9.9.9:80\n{}next \
+             {now}\n",
             lines.collect::<String>()
         );
         HostLogs::parse(
@@ -113,9 +122,12 @@ const KILLED: &str = "
     21 c systemd Starting rabbitmq-server.service - RabbitMQ Messaging Server...
     30 c broker Server startup complete; 3 plugins started.
     38 a haproxy Server mq/c is UP, reason: Layer4 check passed\n";
-const REFUSED: &str = "15 a errors Error on AMQP connection <0.1.0> (1.1.1.1:1 -> 1.1.1.2:2, state: starting): PLAIN login refused: user 'app' - invalid credentials\n";
-const VHOST_STOPS: &str = "10 b broker Closing all connections in vhost 'v' on node 'rabbit@b' because the vhost is stopping\n";
-const DIVERGED: &str = "200 a broker Mnesia(rabbit@a): ** ERROR ** mnesia_event got {inconsistent_database, running_partitioned_network, rabbit@c}\n";
+const REFUSED: &str = "15 a errors Error on AMQP connection <0.1.0> (1.1.1.1:1 -> 1.1.1.2:2, \
+                       state: starting): PLAIN login refused: user 'app' - invalid credentials\n";
+const VHOST_STOPS: &str = "10 b broker Closing all connections in vhost 'v' on node 'rabbit@b' \
+                           because the vhost is stopping\n";
+const DIVERGED: &str = "200 a broker Mnesia(rabbit@a): ** ERROR ** mnesia_event got \
+                        {inconsistent_database, running_partitioned_network, rabbit@c}\n";
 const SILENT: &str = "
     100 a broker node 'rabbit@c' down: net_tick_timeout
     101 b broker node 'rabbit@c' down: net_tick_timeout
@@ -177,7 +189,8 @@ fn the_first_holder_took_the_vip_from_nobody(#[case] other: &str, #[case] former
 
 #[test]
 fn sudo_names_who_stopped_a_broker() {
-    let night = "4 a sudo ops ran systemctl stop rabbitmq-server\n5 a systemd Stopping rabbitmq-server.service";
+    let night = "4 a sudo ops ran systemctl stop rabbitmq-server\n5 a systemd Stopping \
+                 rabbitmq-server.service";
     let told = chronicle(&evidence(night));
     assert_eq!(
         told.incidents.first().unwrap().cause.as_deref(),
@@ -206,7 +219,13 @@ fn only_a_steady_flow_has_gaps(#[case] rates: &[u8], #[case] expected: &str) {
 
 #[test]
 fn a_crash_after_a_start_is_no_failed_start() {
-    let night = [10, 20].map(|at| format!("{at} a systemd haproxy.service: Main process exited, code=killed, status=11/SEGV\n{} a systemd Started haproxy.service\n", at + 1));
+    let night = [10, 20].map(|at| {
+        format!(
+            "{at} a systemd haproxy.service: Main process exited, code=killed, status=11/SEGV\n{} \
+             a systemd Started haproxy.service\n",
+            at + 1
+        )
+    });
     let told = chronicle(&evidence(&night.concat()));
     assert_eq!(
         told.incidents.first().unwrap().consequences,
@@ -244,8 +263,9 @@ fn an_error_that_names_no_queue_hides_none(
     #[case] expected: &str,
 ) {
     let mut evidence = evidence(&format!(
-        "{second} a errors Channel error on connection <0.1.0> (1.1.1.1:1 -> 1.1.1.2:2, vhost: '{vhost}', user: 'u'), channel 1: \
-         operation basic.ack caused a channel exception precondition_failed: unknown delivery tag 101"
+        "{second} a errors Channel error on connection <0.1.0> (1.1.1.1:1 -> 1.1.1.2:2, vhost: \
+         '{vhost}', user: 'u'), channel 1: operation basic.ack caused a channel exception \
+         precondition_failed: unknown delivery tag 101"
     ));
     let finished = || counter([50; 6].into_iter().chain([0; 6]));
     evidence.traffic.queues.push(QueuePast {
@@ -369,7 +389,8 @@ fn a_queue_tells_what_its_application_did(
 
 #[test]
 fn the_instance_of_another_service_is_not_the_vip() {
-    let night = "9 b Keepalived (VI_1) Entering BACKUP STATE (init)\n12 b Keepalived (WEB) Entering MASTER STATE\n12 a Keepalived (WEB) Entering BACKUP STATE";
+    let night = "9 b Keepalived (VI_1) Entering BACKUP STATE (init)\n12 b Keepalived (WEB) \
+                 Entering MASTER STATE\n12 a Keepalived (WEB) Entering BACKUP STATE";
     let told = chronicle(&evidence(night));
     let titles: Vec<&str> = told
         .incidents

@@ -1,6 +1,6 @@
 //! The one log of changes. The Timeline and `watch` follow it; findings and details search it.
 
-use super::change::{Change, ChangeKind, ObjectKind, Verb};
+use super::change::{Change, ChangeKind, ObjectKind};
 use super::detection::LastStates;
 use super::span;
 use super::splits::Splits;
@@ -118,11 +118,24 @@ impl ChangeLog {
         name: &QueueName,
         since: Timestamp,
     ) -> bool {
-        self.entries().any(|change| change.at > since && matches!(&change.kind, ChangeKind::Policy { policy, .. } if matches(policy, vhost, name)))
+        self.entries().any(|change| {
+            let ChangeKind::Policy { policy, .. } = &change.kind else {
+                return false;
+            };
+            change.at > since && matches(policy, vhost, name)
+        })
     }
 
     pub fn has_deleted(&self, queue: &Subject) -> bool {
-        self.entries().any(|change| change.kind.object_change() == Some((ObjectKind::Queue, Verb::Removed)) && matches!(&change.kind, ChangeKind::Object { place, .. } if place.subject.as_ref() == Some(queue)))
+        self.entries().any(|change| {
+            let ChangeKind::Object {
+                kind, to, place, ..
+            } = &change.kind
+            else {
+                return false;
+            };
+            *kind == ObjectKind::Queue && to.is_none() && place.subject.as_ref() == Some(queue)
+        })
     }
 
     /// Whether the number of a queue's consumers has changed since their names were read, or an application has just left.

@@ -61,7 +61,9 @@ impl Changes {
             FindingChange::Opened { .. } => {}
         }
         // A finding that changes severity closes and reopens at once, which is one change.
-        let is_old = all.iter().any(|other| matches!(other, FindingChange::Closed { finding, .. } if self::key(finding) == key));
+        let is_old = all.iter().any(|other| {
+            matches!(other, FindingChange::Closed { .. }) && self::key(other.finding()) == key
+        });
         if is_old && !self.announced.contains(&key) {
             return true;
         }
@@ -119,6 +121,11 @@ fn goes_on(change: &FindingChange, all: &[FindingChange]) -> bool {
     if now.is_some() {
         return old.interval.is_some() && *now < Some(rmqtop_diagnosis::Severity::Critical);
     }
-    let takes_over = |other: &FindingChange| matches!(other, FindingChange::Opened { finding } if finding.subject == old.subject && finding.rule.has(Trait::Partition));
+    let takes_over = |other: &FindingChange| {
+        let FindingChange::Opened { finding } = other else {
+            return false;
+        };
+        finding.subject == old.subject && finding.rule.has(Trait::Partition)
+    };
     old.rule.has(Trait::Partition) && all.iter().any(takes_over)
 }

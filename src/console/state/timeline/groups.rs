@@ -282,11 +282,21 @@ impl Changes {
         if to.is_some() || *kind < ObjectKind::Exchange {
             return place.is_temporary;
         }
-        let is_its_start = |entry: &Event| matches!(entry, Event::Cluster(start) if start.object_change() == Some((*kind, Verb::Added)) && member_name(start) == *name);
+        let is_its_start = |entry: &Event| {
+            let Event::Cluster(start) = entry else {
+                return false;
+            };
+            start.object_change() == Some((*kind, Verb::Added)) && member_name(start) == *name
+        };
         if !place.is_temporary && self.take_back(BRIEF, now, is_its_start).is_none() {
             return false;
         }
-        let is_open = |entry: &Event| matches!(entry, Event::Group(ChangeGroup::ShortLived { since, .. }) if now.since(*since) < FOLDED);
+        let is_open = |entry: &Event| {
+            let Event::Group(ChangeGroup::ShortLived { since, .. }) = entry else {
+                return false;
+            };
+            now.since(*since) < FOLDED
+        };
         let (number, since) = match self.take_back(FOLDED, now, is_open) {
             Some(Event::Group(ChangeGroup::ShortLived { number, since, .. })) => {
                 (number + 1, since)

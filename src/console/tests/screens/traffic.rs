@@ -77,7 +77,26 @@ fn shop() -> Scene {
         ..ConnectionRow::default()
     };
     let consumer = json!({ "vhost": "/", "queue": "orders", "connection": "a->b", "user": "shop" });
-    scene.sees(0, Payload::Queues(queues(&["mail", "orders"]))).sees(0, flow(&json!({ "queues": [Past::of(&[(30, WELL), (370, SLOW)]).queue("orders")] }))).sees(0, Payload::Connections(ConnectionPage { rows: vec![billing, unnamed], ..ConnectionPage::default() })).sees(0, payload("subscriptions", &json!({ "clients": { "a->b": { "name": "billing", "user": "shop" } }, "consumers": [consumer] })));
+    scene
+        .sees(0, Payload::Queues(queues(&["mail", "orders"])))
+        .sees(
+            0,
+            flow(&json!({ "queues": [Past::of(&[(30, WELL), (370, SLOW)]).queue("orders")] })),
+        )
+        .sees(
+            0,
+            Payload::Connections(ConnectionPage {
+                rows: vec![billing, unnamed],
+                ..ConnectionPage::default()
+            }),
+        )
+        .sees(
+            0,
+            payload(
+                "subscriptions",
+                &json!({ "clients": { "a->b": { "name": "billing", "user": "shop" } }, "consumers": [consumer] }),
+            ),
+        );
     scene
 }
 

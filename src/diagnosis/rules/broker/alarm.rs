@@ -117,9 +117,8 @@ fn answered(model: &Model, alarm: &Alarm, finding: Finding, now: Moment) -> Find
             "let consumers drain the deepest queues; `rabbitmqctl set_vm_memory_high_watermark \
              0.{percent}` on {on} buys time"
         ),
-        (AlarmResource::Memory, None) => "let consumers \
-                                     drain the deepest queues, or give the host more memory; the \
-                                     node's details show what uses it"
+        (AlarmResource::Memory, None) => "let consumers drain the deepest queues, or give the \
+                                          host more memory; the node's details show what uses it"
             .into(),
         (AlarmResource::Disk, None) => advice!(
             "free space on the disk of its data directory on {on} (`du -xh -d 3 -t 100M /var` \
@@ -321,5 +320,10 @@ fn pinned_segments(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
         "messages are unacknowledged in {}",
         some(holding.iter().map(|row| &row.name))
     );
-    (!holding.is_empty()).then(|| Cause::unexplained(sign).then("if the folder `quorum` in its data directory is large, close their consumers: a quorum queue keeps its log from its oldest message on"))
+    (!holding.is_empty()).then(|| {
+        Cause::unexplained(sign).then(
+            "if the folder `quorum` in its data directory is large, close their consumers: a \
+             quorum queue keeps its log from its oldest message on",
+        )
+    })
 }

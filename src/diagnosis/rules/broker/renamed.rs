@@ -83,7 +83,11 @@ fn finding(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     Some(match server {
         Some(server) => {
             let remedy = Remedy::from(admission::set_servers(&used, "maint"));
-            finding.answered_by(remedy.or_by_hand(format!("until then, `set server BACKEND/{} state maint` on the runtime socket of each HAProxy", server.name)))
+            finding.answered_by(remedy.or_by_hand(format!(
+                "until then, `set server BACKEND/{} state maint` on the runtime socket of each \
+                 HAProxy",
+                server.name
+            )))
         }
         None => finding,
     })

@@ -142,7 +142,13 @@ fn of_unknown_exchange(
              user needs a permission there, and `^$` is enough"
         )
     });
-    finding(flow, senders, severity, model.subject(), title).evidence(rights).step(format!("{} shows their exchange; add the binding there, or correct the publisher's routing key", model.aim.quoted(command)))
+    finding(flow, senders, severity, model.subject(), title)
+        .evidence(rights)
+        .step(format!(
+            "{} shows their exchange; add the binding there, or correct the publisher's routing \
+             key",
+            model.aim.quoted(command)
+        ))
 }
 
 /// Why the clients of this exchange publish whether or not anybody listens.

@@ -245,7 +245,10 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<Cause> {
             "compare the `bind` lines of HAProxy on {holder} with {address} and `amqp_port`"
         ))
     } else if failure.kind.suggests_host_dead() {
-        Cause::unexplained("the connection gets no answer").then(format!("`ip neigh show {address}` here should name the MAC address of {holder}; if it does, look at the firewalls"))
+        Cause::unexplained("the connection gets no answer").then(format!(
+            "`ip neigh show {address}` here should name the MAC address of {holder}; if it does, \
+             look at the firewalls"
+        ))
     } else {
         Cause::unexplained("the port accepts, but no handshake follows")
     };

@@ -301,8 +301,7 @@ impl FailedProbe<'_> {
                 format!("the certificate chain on {place} lacks its issuer, {issuer}")
             }
             PortFault::Lapsed(name) => format!(
-                "the certificate chain on {place} has a certificate that is not valid now: \
-                     {name}"
+                "the certificate chain on {place} has a certificate that is not valid now: {name}"
             ),
         }
     }
@@ -320,14 +319,33 @@ impl FailedProbe<'_> {
         };
         let reload = on_cluster(model, Runbook::CertificateReload);
         match self.fault {
-            PortFault::Closed(_) => Cause::not_known(format!("look for the port in `nft list ruleset`, `iptables -S` and `ss -ltn` on {host}, and open it")),
-            PortFault::NoListener => Fact::NoListener { protocol: protocol.clone() }.then(
-                "enable the plugin on every member with `rabbitmq-plugins enable`, and \
-                     compare `rabbitmq-diagnostics listeners` with haproxy.cfg",
+            PortFault::Closed(_) => Cause::not_known(format!(
+                "look for the port in `nft list ruleset`, `iptables -S` and `ss -ltn` on {host}, \
+                 and open it"
+            )),
+            PortFault::NoListener => Fact::NoListener {
+                protocol: protocol.clone(),
+            }
+            .then(
+                "enable the plugin on every member with `rabbitmq-plugins enable`, and compare \
+                 `rabbitmq-diagnostics listeners` with haproxy.cfg",
             ),
-            PortFault::NoHandshake(_) => Cause::not_known(advice!("check the TLS files and options on {host}; after a correction, {}", reload)),
-            PortFault::MissingIssuer(issuer) => Fact::ChainEndsEarly { issuer: issuer.clone() }.then(advice!("if that is the root which all clients trust, name it as `ca_file`; otherwise append it to {file} on each host, then {}", reload)),
-            PortFault::Lapsed(_) => Fact::CertificateInvalid.then(advice!("replace it in {file} on each host; then {}", reload)),
+            PortFault::NoHandshake(_) => Cause::not_known(advice!(
+                "check the TLS files and options on {host}; after a correction, {}",
+                reload
+            )),
+            PortFault::MissingIssuer(issuer) => Fact::ChainEndsEarly {
+                issuer: issuer.clone(),
+            }
+            .then(advice!(
+                "if that is the root which all clients trust, name it as `ca_file`; otherwise \
+                 append it to {file} on each host, then {}",
+                reload
+            )),
+            PortFault::Lapsed(_) => Fact::CertificateInvalid.then(advice!(
+                "replace it in {file} on each host; then {}",
+                reload
+            )),
         }
     }
 }

@@ -300,7 +300,11 @@ impl<'a> Loss<'a> {
             "a dead-letter queue would keep them".into()
         };
         if matches!(self.fate, Fate::Retried(_)) {
-            return NextStep::from(format!("read in the log of {who} why it fails on them, and make it give a message up after a few rounds")).into();
+            return NextStep::from(format!(
+                "read in the log of {who} why it fails on them, and make it give a message up \
+                 after a few rounds"
+            ))
+            .into();
         }
         let step = match self.deficit.exit {
             MessageExit::DeliveryLimit(_) | MessageExit::Rejected => advice!(
@@ -319,8 +323,9 @@ impl<'a> Loss<'a> {
             ),
             MessageExit::Unknown => {
                 return Cause::not_known(advice!(
-                    "see whether the publisher sets an `expiration`, in its code or with {} on its exchange: raise that, \
-                     or {consume}; if it sets none, find the job that purges the queue",
+                    "see whether the publisher sets an `expiration`, in its code or with {} on \
+                     its exchange: raise that, or {consume}; if it sets none, find the job that \
+                     purges the queue",
                     Runbook::Tap.named()
                 ));
             }
@@ -331,7 +336,11 @@ impl<'a> Loss<'a> {
     /// How to give the dead letters a route.
     fn rerouting(&self, model: &Model) -> Option<Advice> {
         if self.fate == Fate::Cycle {
-            return Some("set `dead-letter-routing-key` in its policy or arguments to the key of the queue that should get them".into());
+            return Some(
+                "set `dead-letter-routing-key` in its policy or arguments to the key of the queue \
+                 that should get them"
+                    .into(),
+            );
         }
         let target = self
             .queue
@@ -390,7 +399,8 @@ impl<'a> Loss<'a> {
             self.exit()
         );
         let balance = format!(
-            "in the last {}: {} left unconsumed, {} consumed, {} redelivered; some have left unconsumed for about {} or more",
+            "in the last {}: {} left unconsumed, {} consumed, {} redelivered; some have left \
+             unconsumed for about {} or more",
             seconds(deficit.span),
             deficit.missing,
             deficit.finished,

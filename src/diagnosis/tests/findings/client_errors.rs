@@ -48,9 +48,9 @@ pub(crate) fn errors(name: &str, why: &str, ages: &[i64]) -> String {
     let entries = ages.iter().map(|age| {
         let (at, ends) = (stamp(*age), format!("10.0.0.7:{age} -> 10.0.0.1:5672"));
         format!(
-            "{at} [info] <0.1.0> connection <0.1.0> ({ends} - {name}): user 'app' authenticated and granted access to vhost '/'\n\
-             {at} [error] <0.2.0> Channel error on connection <0.1.0> ({ends}, vhost: '/', user: 'app'), channel 1:\n\
-             {at} [error] <0.2.0> {why}\n"
+            "{at} [info] <0.1.0> connection <0.1.0> ({ends} - {name}): user 'app' authenticated \
+             and granted access to vhost '/'\n{at} [error] <0.2.0> Channel error on connection \
+             <0.1.0> ({ends}, vhost: '/', user: 'app'), channel 1:\n{at} [error] <0.2.0> {why}\n"
         )
     });
     entries.collect::<Vec<_>>().concat()
@@ -195,8 +195,8 @@ fn only_errors_that_go_on_count(#[case] ages: &[i64], #[case] is_reported: bool)
 
 #[test]
 fn a_consumer_timeout_counts_over_an_hour() {
-    let why = "operation none caused a channel exception precondition_failed: delivery acknowledgement on channel 1 \
-               timed out. Timeout value used: 1800000 ms.";
+    let why = "operation none caused a channel exception precondition_failed: delivery \
+               acknowledgement on channel 1 timed out. Timeout value used: 1800000 ms.";
     assert_eq!(warnings(&errors("reports", why, &[3000, 1150]))[0].id, "A4");
     assert_eq!(
         warnings(&errors("reports", why, &[40, 20, 1])),
@@ -212,15 +212,18 @@ fn a_consumer_timeout_counts_over_an_hour() {
 )]
 #[case::celery(
     "celery",
-    "operation basic.publish caused a channel exception not_found: no exchange 'reply.celery.pidbox' in vhost '/'"
+    "operation basic.publish caused a channel exception not_found: no exchange \
+     'reply.celery.pidbox' in vhost '/'"
 )]
 #[case::a_standby(
     "job",
-    "operation basic.consume caused a channel exception access_refused: queue 'q' in vhost '/' in exclusive use"
+    "operation basic.consume caused a channel exception access_refused: queue 'q' in vhost '/' in \
+     exclusive use"
 )]
 #[case::tidying(
     "job",
-    "operation queue.delete caused a channel exception precondition_failed: queue 'q' in vhost '/' in use"
+    "operation queue.delete caused a channel exception precondition_failed: queue 'q' in vhost \
+     '/' in use"
 )]
 #[case::a_short_job("job", "client unexpectedly closed TCP connection")]
 #[case::our_own("rmqtop canary vip", MISSING)]
@@ -258,8 +261,8 @@ fn any_reason_is_quoted_safely(#[case] why: &str, #[case] id: &str, #[case] titl
 
 #[test]
 fn a_client_is_not_blamed_for_a_virtual_host_that_was_down() {
-    let why = "{handshake_error,opening, {amqp_error,internal_error, \"access to vhost '/' refused \
-        for user 'guest': vhost '/' is down\", 'connection.open'}}";
+    let why = "{handshake_error,opening, {amqp_error,internal_error, \"access to vhost '/' \
+               refused for user 'guest': vhost '/' is down\", 'connection.open'}}";
     let found = findings_at(&errors("job", why, &[11, 9, 7, 5, 3, 1]), NOW);
     assert!(found.is_empty(), "{found:#?}");
 }
@@ -276,8 +279,8 @@ fn a_client_is_not_blamed_for_an_internal_error() {
 
 #[test]
 fn a_refusal_is_read_whatever_its_names_say() {
-    let why = "operation queue.declare caused a channel exception access_refused: configure access to queue \
-        'login refused' in vhost '/' refused for user 'o'brien'";
+    let why = "operation queue.declare caused a channel exception access_refused: configure \
+               access to queue 'login refused' in vhost '/' refused for user 'o'brien'";
     let found = warnings(&errors("job", why, &[11, 9, 7, 5, 3, 1]));
     assert_eq!(found[0].id, "S14", "{found:#?}");
     assert!(found[0].title.contains("the user o'brien "), "{found:#?}");
@@ -371,7 +374,13 @@ fn missed_heartbeats_go_on_only_if_a_new_connection_misses_them(
         .enumerate()
     {
         let ends = format!("10.0.0.7:{port} -> 10.0.0.1:5672 - search");
-        entries.push((login, format!("[info] <0.{port}.0> connection <0.{port}.0> ({ends}): user 'app' authenticated and granted access to vhost '/'")));
+        entries.push((
+            login,
+            format!(
+                "[info] <0.{port}.0> connection <0.{port}.0> ({ends}): user 'app' authenticated \
+                 and granted access to vhost '/'"
+            ),
+        ));
         entries.push((
             end,
             format!("[error] <0.{port}.0> closing AMQP connection <0.{port}.0> ({ends}):"),

@@ -33,7 +33,8 @@ const NEITHER: &[Access] = &[];
 /// True of whatever cuts consumers off.
 const WITHOUT_PATH: &str = "NoConsumer ClientErrors";
 /// True of whatever takes a member away.
-const WITHOUT_MEMBER: &str = "MemberAway SourceFails KnownEntry AwaitsConfirms CheckOnlyConnects ChecksFailing NoConsumer ClientErrors";
+const WITHOUT_MEMBER: &str = "MemberAway SourceFails KnownEntry AwaitsConfirms CheckOnlyConnects \
+                              ChecksFailing NoConsumer ClientErrors";
 
 const fn fault(
     name: &'static str,

@@ -12,17 +12,23 @@ use std::collections::BTreeMap;
 
 /// A longer list with statistics would occupy the broker for many seconds.
 const MOST: u64 = 20_000;
-const NODES: &str = "nodes?columns=name,running,mem_used,connection_created_details.rate,connection_closed_details.rate,\
-    channel_created_details.rate,channel_closed_details.rate,queue_declared_details.rate,\
-    queue_created_details.rate,queue_deleted_details.rate";
-const CONNECTIONS: &str = "connections?columns=name,node,vhost,user,protocol,channels,connected_at,container_id,\
-    client_properties.connection_name,client_properties.client_id,client_properties.product,\
-    client_properties.platform,client_properties.version,recv_oct,recv_oct_details.rate,send_oct_details.rate";
-const CHANNELS: &str = "channels?columns=connection_details.name,consumer_count,messages_uncommitted,\
-    messages_unacknowledged,prefetch_count,global_prefetch_count,message_stats.publish,message_stats.deliver";
-const QUEUES: &str = "queues?columns=vhost,name,type,node,messages,messages_unacknowledged,message_bytes,message_bytes_ram,memory,consumers";
+const NODES: &str = "nodes?columns=name,running,mem_used,connection_created_details.rate,\
+                     connection_closed_details.rate,channel_created_details.rate,\
+                     channel_closed_details.rate,queue_declared_details.rate,\
+                     queue_created_details.rate,queue_deleted_details.rate";
+const CONNECTIONS: &str = "connections?columns=name,node,vhost,user,protocol,channels,\
+                           connected_at,container_id,client_properties.connection_name,\
+                           client_properties.client_id,client_properties.product,\
+                           client_properties.platform,client_properties.version,recv_oct,\
+                           recv_oct_details.rate,send_oct_details.rate";
+const CHANNELS: &str = "channels?columns=connection_details.name,consumer_count,\
+                        messages_uncommitted,messages_unacknowledged,prefetch_count,\
+                        global_prefetch_count,message_stats.publish,message_stats.deliver";
+const QUEUES: &str = "queues?columns=vhost,name,type,node,messages,messages_unacknowledged,\
+                      message_bytes,message_bytes_ram,memory,consumers";
 const EXCHANGES: &str = "exchanges?columns=vhost,name,message_stats.publish_in_details.rate,\
-    message_stats.publish_out_details.rate&sort=message_stats.publish_out_details.rate&sort_reverse=true&page=1&page_size=20";
+                         message_stats.publish_out_details.rate&sort=message_stats.\
+                         publish_out_details.rate&sort_reverse=true&page=1&page_size=20";
 /// A fan-out is wide from so many copies of each message on, and matters from so many copies a second.
 const WIDE: f64 = 10.0;
 const COPIES: f64 = 50.0;

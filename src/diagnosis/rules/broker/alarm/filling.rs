@@ -77,7 +77,9 @@ const OTHER_PARTS: [(&[&str], &str, Freeing); 6] = [
         ],
         "plugins and other processes or tables",
         |_| {
-            "`rabbitmq-diagnostics observer` on that member shows the largest; restarting the node frees them".into()
+            "`rabbitmq-diagnostics observer` on that member shows the largest; restarting the node \
+             frees them"
+                .into()
         },
     ),
 ];
@@ -125,12 +127,13 @@ impl<'a> Sizes<'a> {
         }
         if figures.unacknowledged > figures.ready {
             return Some(advice!(
-                "restart the consumers of {name}: they hold its messages without acknowledging them"
+                "restart the consumers of {name}: they hold its messages without acknowledging \
+                 them"
             ));
         }
         Some(advice!(
-            "empty {name}: let consumers take its messages, save them with {}, or drop them \
-             with {}{}",
+            "empty {name}: let consumers take its messages, save them with {}, or drop them with \
+             {}{}",
             on_queue(Runbook::QueueExport, queue)
                 .flag("remove")
                 .option("output", "messages.jsonl")
@@ -143,8 +146,8 @@ impl<'a> Sizes<'a> {
 
 fn retention(model: &Model, stream: &QueueFlow) -> Advice {
     advice!(
-        "give the stream {} a policy with `max-length-bytes` or `max-age` ({}), or remove it \
-         with {}{}",
+        "give the stream {} a policy with `max-length-bytes` or `max-age` ({}), or remove it with \
+         {}{}",
         stream.name,
         Runbook::PolicySet.named(),
         on_queue(Runbook::QueueDelete, stream).run(&model.aim),
@@ -298,7 +301,16 @@ fn disk(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
             .host
             .map_or_else(|| node.host_part(), |host| host.name.as_str());
 
-        Some(Fact::FilesFillDisk { files: files.to_vec() }.then(format!("move or delete them on {host}; if a program still writes to one, `truncate -s 0 {}`", quoted(path.raw()))))
+        Some(
+            Fact::FilesFillDisk {
+                files: files.to_vec(),
+            }
+            .then(format!(
+                "move or delete them on {host}; if a program still writes to one, `truncate -s 0 \
+                 {}`",
+                quoted(path.raw())
+            )),
+        )
     } else if ends_alarm(in_queues) && in_queues >= decline / 4 && decline > 0 && has_grown {
         queues.remedy(model).map(|step| {
             Fact::MessagesFillDisk {

@@ -40,12 +40,27 @@ pub(super) fn causes(model: &Model, found: &Undrained<'_>, now: Moment) -> Vec<C
     match &found.obstacle {
         DrainObstacle::TurnedAway(error) => {
             let remedy = client_remedy::advice(error, &model.aim);
-            vec![Fact::ClientErrors { account: error.describe() }.then(remedy)]
+            vec![
+                Fact::ClientErrors {
+                    account: error.describe(),
+                }
+                .then(remedy),
+            ]
         }
         DrainObstacle::NoConsumer => vec![absent(model, found, gap.as_deref(), now)],
-        DrainObstacle::Holding | DrainObstacle::Hoarding if queue.clients().iter().any(|it| it.is_blocked) => vec![Fact::ConsumerBlocked { consumer: who }.then("end the alarm; then give publishing a connection of its own")],
+        DrainObstacle::Holding | DrainObstacle::Hoarding
+            if queue.clients().iter().any(|it| it.is_blocked) =>
+        {
+            vec![
+                Fact::ConsumerBlocked { consumer: who }
+                    .then("end the alarm; then give publishing a connection of its own"),
+            ]
+        }
         DrainObstacle::Holding => vec![holding(model, queue)],
-        DrainObstacle::Hoarding => vec![Fact::ConsumerHoards { consumer: who }.then("make it acknowledge each message when it is done, and restart it; what it holds is delivered again")],
+        DrainObstacle::Hoarding => vec![Fact::ConsumerHoards { consumer: who }.then(
+            "make it acknowledge each message when it is done, and restart it; what it holds is \
+             delivered again",
+        )],
         DrainObstacle::Loop(repeats) => looping(model, queue, *repeats, gap.as_deref(), now),
         DrainObstacle::Slow(pace) => vec![slow(model, queue, *pace)],
         DrainObstacle::Rework(pace) => vec![rework(&who, *pace, gap.as_deref())],
@@ -185,12 +200,18 @@ fn looping(
     );
     let every = age(Duration::from_secs(repeats.gap));
     if repeats.gap >= LONG_JOB && is_dropped(model, queue, now) {
-        return vec![Fact::ConsumerDropped { consumer: who, every: Duration::from_secs(repeats.gap) }.then(advice!(
-            "give it a heartbeat below the idle timeout of every proxy on its way, or raise that \
-             (`timeout client` and `timeout server` in HAProxy); if its process dies on this \
-             message, {}",
-            aside
-        ))];
+        return vec![
+            Fact::ConsumerDropped {
+                consumer: who,
+                every: Duration::from_secs(repeats.gap),
+            }
+            .then(advice!(
+                "give it a heartbeat below the idle timeout of every proxy on its way, or raise \
+                 that (`timeout client` and `timeout server` in HAProxy); if its process dies on \
+                 this message, {}",
+                aside
+            )),
+        ];
     }
     if let Some(cause) = timed_out(queue, repeats) {
         return vec![cause];
@@ -203,8 +224,8 @@ fn looping(
     let cause = Fact::Redelivers { consumer: who };
     let aside = if repeats.gap >= LONG_JOB {
         advice!(
-            "read in its log whether it is cut off during a long job, as for missed heartbeats, or fails on one \
-             message; for that, {}",
+            "read in its log whether it is cut off during a long job, as for missed heartbeats, \
+             or fails on one message; for that, {}",
             aside
         )
     } else {
@@ -229,8 +250,8 @@ fn keep_out(model: &Model, queue: &QueueFlow) -> Option<Cause> {
     };
     Some(
         NextStep::from(format!(
-            "to stop it from here, with every other client of its user: {}, then {}; {} lets them in \
-         again",
+            "to stop it from here, with every other client of its user: {}, then {}; {} lets them \
+             in again",
             limit("0").words(),
             closing(model, queue)?.words(),
             limit("none").words()
@@ -301,7 +322,10 @@ fn timed_out(queue: &QueueFlow, repeats: Repeats) -> Option<Cause> {
         age(Duration::from_secs(repeats.gap)),
         age(timeout)
     );
-    Some(Cause::unexplained(seen).then("if its jobs take that long, raise `consumer-timeout` in the queue's policy or arguments, and lower its prefetch"))
+    Some(Cause::unexplained(seen).then(
+        "if its jobs take that long, raise `consumer-timeout` in the queue's policy or arguments, \
+         and lower its prefetch",
+    ))
 }
 
 /// The first of these clients from which the broker has long received nothing, and which it will never time out.
@@ -317,7 +341,11 @@ pub(crate) fn silent_client(model: &Model, clients: &[ConsumingClient]) -> Optio
         model,
         Runbook::ConnectionClose.command().word(&client.connection),
     );
-    Some(fact.then(advice!("{} requeues what it holds; see whether its process still has that connection, and give it heartbeats", close)))
+    Some(fact.then(advice!(
+        "{} requeues what it holds; see whether its process still has that connection, and give \
+         it heartbeats",
+        close
+    )))
 }
 
 /// Which consumers still send heartbeats. That rules out a dead connection.

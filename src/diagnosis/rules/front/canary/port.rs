@@ -51,10 +51,15 @@ pub(super) fn closed(model: &Model, vip: &VipView, now: Moment) -> Option<Findin
     let hosts = and(model.inventory.vrrp_hosts().map(|host| &host.name));
     let cause = Cause::unexplained("HAProxy is up");
     let title = format!("port {port} of the VIP {address} accepts no connection from this machine");
-    let finding = Finding::new(Rule::D19, severity, Subject::Vip(address), title).evidence([format!("{holder} holds it, and its HAProxy has {}", count(sessions, "session"))]).causes([cause.then(format!(
-        "look for port {port} in the firewall on {hosts} (`nft list ruleset`, `iptables -S`), and compare the \
-                 `bind` lines of haproxy.cfg with `ss -ltn`"
-    ))]);
+    let finding = Finding::new(Rule::D19, severity, Subject::Vip(address), title)
+        .evidence([format!(
+            "{holder} holds it, and its HAProxy has {}",
+            count(sessions, "session")
+        )])
+        .causes([cause.then(format!(
+            "look for port {port} in the firewall on {hosts} (`nft list ruleset`, `iptables -S`), \
+             and compare the `bind` lines of haproxy.cfg with `ss -ltn`"
+        ))]);
     Some(match silence {
         Some(seconds) => finding.began(now.earlier(Duration::from_secs(seconds))),
         None => finding,
