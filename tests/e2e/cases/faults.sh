@@ -102,7 +102,7 @@ case_faults_of_the_fronts_are_named_first() {
     put_clients_to_work
     drop_amqp_from_node2
     eventually 60 "HAProxy has noticed" node3_is_down_on_node2
-    named_first warning 'mq-node3 is DOWN on rabbit-node2' 'firewall drops' 'mq-node3 is DOWN on rabbit-node2'
+    named_first warning 'mq-node3 is DOWN on rabbit-node2' 'does not answer rabbit-node2' 'mq-node3 is DOWN on rabbit-node2'
     allow_all rabbit-node3
     is_well_again
     keep rabbit-node2 "$file"

@@ -90,7 +90,7 @@ case_a_frozen_host_and_a_stopped_sshd_are_one_finding_each() {
     inside rabbit-node1 systemctl start ssh
     freeze rabbit-node1 1
     eventually 20 "the host" is_the_only 'the host rabbit-node1 hangs'
-    without_logins eventually 20 "the host, without SSH" is_first critical 'the host rabbit-node1 hangs' 'frozen'
+    without_logins eventually 20 "the host, without SSH" is_first critical 'the host rabbit-node1 hangs' 'look at the console'
     freeze rabbit-node1 0
 }
 
