@@ -2,6 +2,7 @@
 
 mod dead_letter_route;
 pub mod detour;
+mod key_tree;
 mod near_miss;
 pub mod route_change;
 pub mod route_trace;

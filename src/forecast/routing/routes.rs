@@ -2,6 +2,7 @@
 //! or possibly (`rabbit_exchange:route`). What a plugin's exchange does is never taken as certain.
 
 use super::detour::Edge;
+use super::key_tree::KeyTree;
 use rmqtop_model::{BindingRow, Bound, ExchangeRow, IntoTree, Keys, QueueName};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,6 +48,21 @@ pub(crate) struct Exchange {
     pub(super) is_federated: bool,
     pub(super) alternate: Option<String>,
     pub(crate) bindings: Vec<BindingRow>,
+    /// Follows from `bindings`.
+    keys: KeyTree,
+}
+
+impl Exchange {
+    /// Its bindings, less most of those that cannot match any of `keys`.
+    pub(super) fn bindings_for(&self, keys: &[Key<'_>]) -> Vec<&BindingRow> {
+        if !matches!(self.kind.as_str(), "direct" | "topic") {
+            return self.bindings.iter().collect();
+        }
+        let positions = self.keys.candidates(keys).into_iter();
+        positions
+            .filter_map(|position| self.bindings.get(position))
+            .collect()
+    }
 }
 
 /// The exchanges of a virtual host with their bindings. The default exchange is implied.
@@ -84,6 +100,7 @@ impl Routes {
                     .any(|key| key.starts_with("federation-upstream")),
                 alternate,
                 bindings: Vec::new(),
+                keys: KeyTree::default(),
             };
             routes.exchanges.insert(row.name.clone(), exchange);
         }
@@ -94,7 +111,14 @@ impl Routes {
                 inbound.push((binding.source.clone(), Some(binding.key.clone())));
             }
         }
+        routes.index_keys();
         routes
+    }
+
+    fn index_keys(&mut self) {
+        for exchange in self.exchanges.values_mut() {
+            exchange.keys = KeyTree::new(&exchange.bindings);
+        }
     }
 
     pub(crate) fn has_exchange(&self, name: &str) -> bool {
@@ -147,6 +171,7 @@ impl Routes {
                 });
             }
         }
+        self.index_keys();
     }
 
     /// Whether any binding depends on the headers of a message.
@@ -181,7 +206,7 @@ impl Routes {
             };
             seen.insert(name, arrives);
             let mut best = Chance::Never;
-            for binding in &exchange.bindings {
+            for binding in exchange.bindings_for(keys) {
                 let matches = matches(&exchange.kind, binding, keys, headers);
                 best = best.max(matches);
                 let chance = matches.min(arrives);
@@ -249,10 +274,13 @@ impl Routes {
         };
         let exchanges = upstream.iter().filter_map(|name| {
             let whole = self.exchanges.get(*name)?;
+            let bindings: Vec<BindingRow> =
+                whole.bindings.iter().filter(is_kept).cloned().collect();
             let part = Exchange {
                 kind: whole.kind.clone(),
                 alternate: whole.alternate.clone(),
-                bindings: whole.bindings.iter().filter(is_kept).cloned().collect(),
+                keys: KeyTree::new(&bindings),
+                bindings,
                 ..*whole
             };
             Some(((*name).to_owned(), part))
@@ -342,6 +370,15 @@ fn covers(pattern: &str, other: &str) -> bool {
     pattern == other || ((lacks_stars || is_finite) && overlap(pattern, Key::Exact(other)))
 }
 
+/// The words of a routing key or a pattern. An empty key has none.
+pub(super) fn words(key: &str) -> Vec<&str> {
+    if key.is_empty() {
+        Vec::new()
+    } else {
+        key.split('.').collect()
+    }
+}
+
 /// Whether a topic pattern and `other` have a routing key in common.
 pub(super) fn overlap(pattern: &str, other: Key<'_>) -> bool {
     let (other, has_wildcards) = match other {
@@ -350,8 +387,7 @@ pub(super) fn overlap(pattern: &str, other: Key<'_>) -> bool {
         Key::Any => return true,
         Key::Unbound => return false,
     };
-    let words = |key| str::split(key, '.').filter(move |_| !str::is_empty(key));
-    let (one, other): (Vec<&str>, Vec<&str>) = (words(pattern).collect(), words(other).collect());
+    let (one, other) = (words(pattern), words(other));
     // Each pair says how many words of both sides are used up.
     let (mut seen, mut ahead) = (BTreeSet::new(), vec![(0, 0)]);
     while let Some((left, right)) = ahead.pop() {

@@ -97,7 +97,25 @@ impl QueueDeclaration {
 /// Returns the auto-delete exchanges that the broker deletes besides.
 pub fn apply(report: &mut VhostReport, edits: &[Edit]) -> Vec<String> {
     let mut vanished = Vec::new();
+    // What is in neither set is new, and is added without a search. An import has thousands of such edits.
+    let mut bindings: HashSet<BindingRow> = report.bindings.iter().cloned().collect();
+    let mut queues: HashSet<QueueName> =
+        report.queues.iter().map(|(name, _)| name.clone()).collect();
     for edit in edits {
+        if let Edit::Bind(binding) = edit
+            && bindings.insert(binding.clone())
+        {
+            report.bindings.push(binding.clone());
+            continue;
+        }
+        if let Edit::DeclareQueue(queue) = edit
+            && queues.insert(queue.name.clone())
+        {
+            report
+                .queues
+                .push((queue.name.clone(), queue.empty_queue()));
+            continue;
+        }
         let mut unbound = apply_one(report, edit);
         while let Some(source) = unbound.pop() {
             if report

@@ -190,7 +190,7 @@ impl<'a> Coverage<'a> {
         self.known.insert(name, false);
         let mut has_certain_route = false;
         let mut has_dead_end = false;
-        for binding in &exchange.bindings {
+        for binding in exchange.bindings_for(&[self.address.selector.key()]) {
             let chance = matches(
                 &exchange.kind,
                 binding,
