@@ -3,6 +3,7 @@
 use super::destinations::Parcel;
 use crate::amqp::large_headers::can_be_published;
 use futures_util::future::{join_all, try_join_all};
+use lapin::PublisherConfirm;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
 
@@ -22,10 +23,40 @@ pub(super) enum Receipt {
 pub(super) struct Publisher {
     /// The broker closes it if a message may not be published.
     channel: Option<Channel>,
+    window: Sent,
+}
+
+/// The part of a window that is on its way to the broker.
+#[derive(Default)]
+struct Sent {
+    /// How many parcels were handed to lapin.
+    parcels: usize,
+    confirms: Vec<PublisherConfirm>,
+    error: Option<lapin::Error>,
 }
 
 impl Publisher {
-    /// Publishes the bodies in order, and waits for the answer to each.
+    /// Publishes those of a window's bodies that it has not published yet, in order, and waits for no answer. `send` must
+    /// follow, with the whole window.
+    pub(super) async fn send_ahead(
+        &mut self,
+        connection: &Connection,
+        window: &[(&[u8], &Parcel)],
+    ) {
+        let frame_max = connection.configuration().frame_max();
+        let unsent = window.get(self.window.parcels..).unwrap_or_default();
+        // Later messages must not overtake one that is too large.
+        let fitting = unsent
+            .iter()
+            .take_while(|(_, parcel)| can_be_published(&parcel.properties, frame_max));
+        let fitting: Vec<(&[u8], &Parcel)> = fitting.copied().collect();
+        self.window.parcels += fitting.len();
+        if self.window.error.is_none() {
+            self.window.error = self.publish(connection, &fitting).await.err();
+        }
+    }
+
+    /// Publishes the rest of a window, and waits for the answer to each of its bodies.
     ///
     /// # Errors
     ///
@@ -33,51 +64,41 @@ impl Publisher {
     pub(super) async fn send(
         &mut self,
         connection: &Connection,
-        parcels: &[(&[u8], &Parcel)],
+        window: &[(&[u8], &Parcel)],
     ) -> Result<Vec<Receipt>, lapin::Error> {
-        let frame_max = connection.configuration().frame_max();
-        let mut fitting = parcels
-            .iter()
-            .map(|(_, parcel)| can_be_published(&parcel.properties, frame_max));
-        let Some(first_large) = fitting.position(|fits| !fits) else {
-            return self.send_all(connection, parcels).await;
+        self.send_ahead(connection, window).await;
+        let sent = std::mem::take(&mut self.window);
+        let published = window.get(..sent.parcels).unwrap_or_default();
+        let answers: Result<Vec<Confirmation>, lapin::Error> = match sent.error {
+            None => join_all(sent.confirms).await.into_iter().collect(),
+            Some(error) => Err(error),
         };
-        // Later messages must not overtake it.
-        let mut receipts = self
-            .send_all(connection, parcels.get(..first_large).unwrap_or_default())
-            .await?;
-        let reason = format!(
-            "the headers of a message exceed the {frame_max} bytes that a client may publish (frame_max)"
-        );
-        receipts.resize(parcels.len(), Receipt::Refused(reason));
-        Ok(receipts)
-    }
-
-    async fn send_all(
-        &mut self,
-        connection: &Connection,
-        parcels: &[(&[u8], &Parcel)],
-    ) -> Result<Vec<Receipt>, lapin::Error> {
-        match self.publish(connection, parcels).await {
-            Ok(answers) => Ok(receipts(&answers, parcels)),
+        let mut receipts = match answers {
+            Ok(answers) => receipts(&answers, published),
             // One of the messages made the broker close the channel; those before it may have arrived.
             Err(error) if connection.status().connected() => {
                 self.channel = None;
-                let receipt = match parcels {
+                let receipt = match published {
                     [_] => Receipt::Refused(error.to_string()),
                     _ => Receipt::Doubtful(error.to_string()),
                 };
-                Ok(vec![receipt; parcels.len()])
+                vec![receipt; published.len()]
             }
-            Err(error) => Err(error),
-        }
+            Err(error) => return Err(error),
+        };
+        let reason = format!(
+            "the headers of a message exceed the {} bytes that a client may publish (frame_max)",
+            connection.configuration().frame_max()
+        );
+        receipts.resize(window.len(), Receipt::Refused(reason));
+        Ok(receipts)
     }
 
     async fn publish(
         &mut self,
         connection: &Connection,
         parcels: &[(&[u8], &Parcel)],
-    ) -> Result<Vec<Confirmation>, lapin::Error> {
+    ) -> Result<(), lapin::Error> {
         let channel = if let Some(channel) = &self.channel {
             channel.clone()
         } else {
@@ -91,15 +112,14 @@ impl Publisher {
             mandatory: true,
             ..BasicPublishOptions::default()
         };
-        let mut confirms = Vec::with_capacity(parcels.len());
         for some in parcels.chunks(TOGETHER) {
             let sent = some.iter().map(|(body, parcel)| {
                 let (exchange, key) = (parcel.exchange.as_str().into(), parcel.key.as_str().into());
                 channel.basic_publish(exchange, key, options, body, parcel.properties.clone())
             });
-            confirms.extend(try_join_all(sent).await?);
+            self.window.confirms.extend(try_join_all(sent).await?);
         }
-        join_all(confirms).await.into_iter().collect()
+        Ok(())
     }
 }
 

@@ -51,8 +51,10 @@ pub(super) struct Source {
     frame_max: u32,
     /// The prefetch that the channel gives its next subscription; 0 if none was set.
     prefetch: u16,
-    /// A subscription that has used up its prefetch, and so delivers nothing until a message is settled.
+    /// Once it has used up its prefetch, it delivers nothing until a message is settled.
     subscription: Option<Consumer>,
+    /// How many messages of its prefetch we have yet to take.
+    due: usize,
     /// The count at the end of the last subscription, and its time.
     counted: Option<(Instant, lapin::Queue)>,
 }
@@ -137,14 +139,15 @@ impl Source {
             copier = Some(connection.create_channel().await?);
         }
         let queue = ShortString::from(queue.0.raw());
-        let channel = connection.create_channel().await?;
-        let counter = count(&channel, &queue).await.ok().map(|found| Counter {
+        let (channel, counting) =
+            tokio::try_join!(connection.create_channel(), connection.create_channel())?;
+        let counter = count(&counting, &queue).await.ok().map(|found| Counter {
             others: found.consumer_count() as usize,
             began_with: found.message_count(),
-            channel,
+            channel: counting,
         });
         Ok(Self {
-            channel: connection.create_channel().await?,
+            channel,
             queue,
             taking,
             copier,
@@ -154,6 +157,7 @@ impl Source {
             hold: 0,
             prefetch: 0,
             subscription: None,
+            due: 0,
             counted: None,
             frame_max: connection.configuration().frame_max(),
         })
@@ -188,17 +192,19 @@ impl Source {
         most: usize,
         held: usize,
     ) -> Result<Vec<Held>, lapin::Error> {
-        let mut taken = self.take_subscribed(connection, most, held).await?;
+        let mut taken = self.take_subscribed(connection, most, held, most).await?;
         taken.extend(self.unsubscribe().await?);
         Ok(taken)
     }
 
     /// Like `take`, but the caller must `unsubscribe` before it settles a message, and can do other work meanwhile.
+    /// A subscription returns with its `first` messages, and `take_more` has the others.
     pub(super) async fn take_subscribed(
         &mut self,
         connection: &Connection,
         most: usize,
         held: usize,
+        first: usize,
     ) -> Result<Vec<Held>, lapin::Error> {
         let mut taken = Vec::new();
         if let Some(some) = self.subscribable(most, held).await {
@@ -212,7 +218,8 @@ impl Source {
                     self.reopen(connection).await?;
                     self.method = Method::Fetch;
                 }
-                subscribed => taken = subscribed?,
+                Err(error) => return Err(error),
+                Ok(()) => taken = self.receive(first).await?,
             }
         }
         let is_fetching = taken.is_empty() && self.method != Method::Subscribe;
@@ -229,15 +236,37 @@ impl Source {
                 Err(error) => return Err(error),
             }
         }
-        // Each fetch went through the queue's log, behind our earlier acknowledgements.
+        if self.due == 0 {
+            self.count_others(held + holds(&taken)).await;
+        }
+        Ok(taken)
+    }
+
+    /// Up to `most` further messages of the subscription; none once it has delivered all. We had `held` holds before it.
+    pub(super) async fn take_more(
+        &mut self,
+        most: usize,
+        held: usize,
+    ) -> Result<Vec<Held>, lapin::Error> {
+        if self.due == 0 {
+            return Ok(Vec::new());
+        }
+        let taken = self.receive(most).await?;
+        if self.due == 0 {
+            self.count_others(held + 1).await;
+        }
+        Ok(taken)
+    }
+
+    /// Each fetch or subscription went through a quorum queue's log, behind our earlier acknowledgements. So the consumers
+    /// beyond our `holds` are not ours.
+    async fn count_others(&mut self, holds: usize) {
         if let Some(counter) = self.counter.as_mut().filter(|_| self.taking.is_quorum)
             && let Ok(found) = count(&counter.channel, &self.queue).await
-            && let Some(others) =
-                (found.consumer_count() as usize).checked_sub(held + holds(&taken))
+            && let Some(others) = (found.consumer_count() as usize).checked_sub(holds)
         {
             counter.others = others;
         }
-        Ok(taken)
     }
 
     /// How many messages a subscription should ask for; `None` if they must be fetched. It asks for no
@@ -276,12 +305,9 @@ impl Source {
         Ok(())
     }
 
-    async fn subscribe(&mut self, most: u16) -> Result<Vec<Held>, lapin::Error> {
+    async fn subscribe(&mut self, most: u16) -> Result<(), lapin::Error> {
         self.hold += 1;
-        let (hold, tag) = (
-            self.hold,
-            ShortString::from(format!("rmqtop-{}", self.hold)),
-        );
+        let tag = ShortString::from(format!("rmqtop-{}", self.hold));
         if self.prefetch != most {
             self.channel
                 .basic_qos(most, BasicQosOptions::default())
@@ -292,18 +318,27 @@ impl Source {
         let consumer = self
             .channel
             .basic_consume(self.queue.clone(), tag, options, arguments);
-        let (mut consumer, mut taken) = (consumer.await?, Vec::new());
-        while taken.len() < most.into()
+        self.subscription = Some(consumer.await?);
+        self.due = most.into();
+        Ok(())
+    }
+
+    /// The next messages of the subscription. That ends if the queue runs dry, and with its last message in a quorum queue.
+    async fn receive(&mut self, most: usize) -> Result<Vec<Held>, lapin::Error> {
+        let wanted = most.min(self.due);
+        let mut taken = Vec::new();
+        while taken.len() < wanted
+            && let Some(consumer) = &mut self.subscription
             && let Ok(Some(delivery)) = timeout(IDLE, consumer.next()).await
         {
             taken.push(Held {
                 delivery: unpack(delivery?),
-                hold,
+                hold: self.hold,
                 covers_earlier: false,
             });
         }
-        self.subscription = Some(consumer);
-        if self.taking.is_quorum || taken.len() < most.into() {
+        self.due -= taken.len();
+        if taken.len() < wanted || (self.taking.is_quorum && self.due == 0) {
             taken.extend(self.unsubscribe().await?);
         }
         Ok(taken)
@@ -312,6 +347,7 @@ impl Source {
     /// Ends the subscription, and returns the messages that were still on their way. A classic queue is counted in the
     /// same round trip; the channel handles requests in order, so that count does not include us.
     pub(super) async fn unsubscribe(&mut self) -> Result<Vec<Held>, lapin::Error> {
+        self.due = 0;
         let Some(mut consumer) = self.subscription.take() else {
             return Ok(Vec::new());
         };
@@ -361,7 +397,8 @@ impl Source {
         match self.fetch().await {
             Err(error) if is_locked(&error) => {
                 self.reopen(connection).await?;
-                self.subscribe(1).await
+                self.subscribe(1).await?;
+                self.receive(1).await
             }
             fetched => fetched.map(Vec::from_iter),
         }

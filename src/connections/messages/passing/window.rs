@@ -14,6 +14,31 @@ use rmqtop_commands::Destination;
 use rmqtop_commands::messages::HELD;
 use rmqtop_model::Ordered;
 
+/// A plain move publishes this many messages at a time, while the rest of the window is still arriving.
+const BATCH: usize = 90;
+
+/// The messages of a window, by what becomes of them.
+#[derive(Default)]
+struct Window {
+    /// How many more may be chosen.
+    left: u64,
+    /// These go to other queues.
+    parcels: Vec<(Held, Parcel)>,
+    /// These are saved, shown or deleted.
+    chosen: Vec<Held>,
+    /// These go back.
+    passed: Vec<Held>,
+    /// Why the target takes no more.
+    full: Option<String>,
+}
+
+fn bodies(parcels: &[(Held, Parcel)]) -> Vec<(&[u8], &Parcel)> {
+    parcels
+        .iter()
+        .map(|(held, parcel)| (held.data.as_slice(), parcel))
+        .collect()
+}
+
 impl Transfer<'_> {
     /// Whether this message is to be moved. Each digest stands for one message.
     fn picks(&mut self, held: &Held) -> bool {
@@ -57,9 +82,11 @@ impl Transfer<'_> {
     ) -> Result<bool, Ended> {
         self.destinations.begin_window();
         let most = self.width(width).await?;
+        let holds = self.holds();
+        let batch = if self.scan.is_some() { most } else { BATCH };
         let mut taken = self
             .source
-            .take_subscribed(connection, most, self.holds())
+            .take_subscribed(connection, most, holds, batch)
             .await?;
         if self.settled == Settled::Sent {
             self.note_settled(Settled::Yes);
@@ -72,34 +99,54 @@ impl Transfer<'_> {
             return Ok(true);
         }
         self.note_taken(taken.len() as u64);
-        let mut left = self.left();
-        let (mut parcels, mut chosen, mut passed, mut full) =
-            (Vec::new(), Vec::new(), Vec::new(), None);
-        for held in taken {
-            self.largest = self.largest.max(held.data.len());
-            // Smaller messages must not overtake one that did not fit.
-            if full.is_some() || left == 0 || !self.picks(&held) {
-                passed.push(held);
-                continue;
+        let mut window = Window {
+            left: self.left(),
+            ..Window::default()
+        };
+        while !taken.is_empty() {
+            for held in taken {
+                self.assign(held, &mut window).await;
             }
-            left -= 1;
-            if !self.publishes() {
-                chosen.push(held);
-                continue;
+            if self.scan.is_none() && !window.parcels.is_empty() {
+                self.unsettled = window.parcels.len();
+                Box::pin(
+                    self.publisher
+                        .send_ahead(connection, &bodies(&window.parcels)),
+                )
+                .await;
             }
-            match self.destinations.admit(&self.call.from, &held).await {
-                Ok(parcel) => parcels.push((held, parcel)),
-                Err(reason @ (Stay::NoRoom(_) | Stay::KeyNotKept(_))) if self.has_one_target() => {
-                    full = Some(reason.to_string());
-                    passed.push(held);
-                }
-                Err(reason) => self.stay.push((held, reason.to_string())),
-            }
+            taken = self.source.take_more(batch, holds).await?;
         }
-        let fault = self.deliver(chosen, passed).await?;
-        match self.pass_on(connection, parcels).await?.or(fault).or(full) {
+        let fault = self.deliver(window.chosen, window.passed).await?;
+        match self
+            .pass_on(connection, window.parcels)
+            .await?
+            .or(fault)
+            .or(window.full)
+        {
             Some(reason) => Err(self.stop_short(&reason).await),
             None => Ok(false),
+        }
+    }
+
+    /// Decides what becomes of a message, and reserves its room.
+    async fn assign(&mut self, held: Held, window: &mut Window) {
+        self.largest = self.largest.max(held.data.len());
+        // Smaller messages must not overtake one that did not fit.
+        if window.full.is_some() || window.left == 0 || !self.picks(&held) {
+            return window.passed.push(held);
+        }
+        window.left -= 1;
+        if !self.publishes() {
+            return window.chosen.push(held);
+        }
+        match self.destinations.admit(&self.call.from, &held).await {
+            Ok(parcel) => window.parcels.push((held, parcel)),
+            Err(reason @ (Stay::NoRoom(_) | Stay::KeyNotKept(_))) if self.has_one_target() => {
+                window.full = Some(reason.to_string());
+                window.passed.push(held);
+            }
+            Err(reason) => self.stay.push((held, reason.to_string())),
         }
     }
 
@@ -176,10 +223,7 @@ impl Transfer<'_> {
             return Ok(None);
         }
         self.unsettled = parcels.len();
-        let bodies: Vec<_> = parcels
-            .iter()
-            .map(|(held, parcel)| (held.data.as_slice(), parcel))
-            .collect();
+        let bodies = bodies(&parcels);
         let publish = Box::pin(self.publisher.send(connection, &bodies));
         let (receipts, late) = join(publish, Box::pin(self.source.unsubscribe())).await;
         self.others.extend(late?);
