@@ -161,6 +161,19 @@ pub(crate) async fn writer(
     made.map_err(|_ended| HttpFault::new(FailureKind::Local, words))?
 }
 
+/// Leaves a connection in the client's pool for a later request, which then takes one round trip instead of two.
+/// `root` is the URL of the management UI, whose icon needs no login and causes no log entry.
+pub async fn open_connection(client: reqwest::Client, root: String) {
+    // The icon itself would take several round trips.
+    let request = client
+        .get(format!("{root}/favicon.ico"))
+        .header("if-none-match", "*");
+    // A failure is left to the requests that matter.
+    if let Ok(reply) = request.timeout(CONNECT_LIMIT).send().await {
+        let _empty = text(reply, CONNECT_LIMIT).await;
+    }
+}
+
 /// Adds authentication to the request. `secret` comes from `source`: either the password of `user`,
 /// or a token, which identifies the user.
 pub fn logged_in(

@@ -157,6 +157,8 @@ pub struct App {
     pub(crate) news: News,
     /// When the operator last did something, or news last came.
     pub(crate) last_activity: Option<Moment>,
+    /// The same without news from the cluster.
+    pub(crate) last_input: Option<Moment>,
     /// Set if the console is a wall screen.
     pub(crate) wall: Option<Wall>,
 }
@@ -228,6 +230,7 @@ impl App {
             size: (80, 24),
             news: News::None,
             last_activity: None,
+            last_input: None,
         };
         app.begin_with(views);
         app
@@ -247,6 +250,7 @@ impl App {
         let before = self.pane();
         if !matches!(msg, Msg::Observed(_) | Msg::Gathered(_) | Msg::Ticked) {
             self.last_activity = Some(now);
+            self.last_input = Some(now);
         }
         let mut effects = self.fold(msg, now);
         effects.extend(self.serve_procedure(&effects, now));

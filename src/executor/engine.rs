@@ -14,6 +14,7 @@ pub(crate) mod run;
 use crate::journal::state_dir::{StateDir, StatePlace};
 use crate::journal::{self, JournalError, expected};
 use crate::run::links::Links;
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use rmqtop_connections::{Cluster, Knock, OverNetwork, link};
 use rmqtop_model::{
@@ -216,7 +217,10 @@ impl Engine {
         begun: Instant,
         input: InputFile,
     ) -> Result<(Draft, Model, Moment), Refusal> {
-        let (mut draft, mut model) = Box::pin(self.draft(action, attested, begun, &input)).await?;
+        let ((mut draft, mut model), lock) = tokio::try_join!(
+            Box::pin(self.draft(action, attested, begun, &input)),
+            Box::pin(self.ask_about_lock(action).map(Ok)),
+        )?;
         let now = clock::now();
         let sockets = self.try_sockets(&draft.plan).await;
         if !sockets.faults.is_empty() {
@@ -233,7 +237,7 @@ impl Engine {
         departure::remove_votes(plan, 0, &model, now);
         self.check_programs(plan).await?;
         self.check_rights(plan).await?;
-        self.check_lock(plan, &model).await?;
+        self.check_lock(plan, &model, lock).await?;
         self.check_clients(plan).await?;
         sockets.note(plan);
         let stopped = startability::stopped(plan, &model, now);

@@ -22,6 +22,7 @@ mod last_member;
 mod limits;
 mod links;
 mod logins;
+mod members;
 mod node_view;
 mod object;
 mod policies;

@@ -139,13 +139,47 @@ pub async fn look(engine: &Engine) -> Model {
     model
 }
 
+/// Asks the API and the hosts at once. The API is quicker than an SSH login, so if it shows streams, the question about
+/// them still goes with the hosts' first commands.
+async fn first_wave(engine: &Engine, asked: impl Fn(SourceKind) -> bool + Copy) -> Model {
+    let shows_streams = |kind| matches!(kind, SourceKind::Management | SourceKind::Queues);
+    let streams_first = async {
+        let mut model = engine.survey(shows_streams).await;
+        let now = clock::now();
+        if needs::due(&model, now).contains(&SourceKind::Streams) {
+            let members = model.member_views(now).map(|(host, _)| host);
+            let host = members
+                .filter(|host| engine.links.contains_key(*host))
+                .max()
+                .cloned();
+            let is_asked = |source: &SourceId| {
+                source.kind == SourceKind::Streams && Some(&source.host) == host.as_ref()
+            };
+            for observation in engine.fleet.survey_of(is_asked).await {
+                // After a failure, the second wave asks a host that has answered.
+                if observation.outcome.is_ok() {
+                    model.apply(observation);
+                }
+            }
+        }
+        model
+    };
+    let others = engine.observe(|kind| asked(kind) && !shows_streams(kind));
+    let (mut model, others) = tokio::join!(Box::pin(streams_first), others);
+    for observation in others {
+        model.apply(observation);
+    }
+    engine.fleet.refresh(&mut model).await;
+    model
+}
+
 /// Asks what every look needs, and then what those answers call for. Returns when the first had arrived.
 async fn first_answers(
     engine: &Engine,
     asked: impl Fn(SourceKind) -> bool + Copy,
 ) -> (Model, Moment) {
     let thresholds = &engine.cluster.inventory.thresholds;
-    let (mut model, files) = files::beside(engine, engine.survey(asked)).await;
+    let (mut model, files) = files::beside(engine, first_wave(engine, asked)).await;
     let surveyed = clock::now();
     let suspects = model.suspects(surveyed);
     for observation in engine.fleet.ask_nodes(&suspects).await {
@@ -188,17 +222,21 @@ async fn poll(engine: &Engine) -> Model {
     let asked = |kind: SourceKind| {
         kind.spec().demand == Demand::Always || due.contains(&kind) || FOR_FINDINGS.contains(&kind)
     };
-    // They run beside both rounds, so that neither waits for them.
-    let admission = engine.observe(|kind| {
-        matches!(
-            kind,
-            SourceKind::Admission | SourceKind::Flow | SourceKind::Listeners
-        )
-    });
-    let ((mut model, surveyed), admitted) =
-        tokio::join!(Box::pin(first_answers(engine, asked)), admission);
+    let waves = async {
+        let admission = engine.observe(|kind| kind == SourceKind::Admission);
+        let ((mut model, surveyed), admitted) =
+            tokio::join!(Box::pin(first_answers(engine, asked)), admission);
+        follow_up::add_logins(engine, &mut model, admitted).await;
+        (model, surveyed)
+    };
+    // They take several waves of their own, so nothing waits for them.
+    let slow = engine.observe(|kind| matches!(kind, SourceKind::Flow | SourceKind::Listeners));
+    let ((mut model, surveyed), slow) = tokio::join!(Box::pin(waves), slow);
     let now = clock::now();
-    follow_up::read(engine, &mut model, admitted).await;
+    for observation in slow {
+        model.apply(observation);
+    }
+    follow_up::read(engine, &mut model).await;
     // The brokers' tools take seconds on a busy host, and must not leave the first answers stale.
     let waited = clock::now().since(surveyed);
     let is_old =

@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 
 /// The name of the pane of applications.
 pub(crate) const APPLICATIONS: &str = "applications";
+/// The name of the pane of queues.
+pub(crate) const QUEUES: &str = "queues";
 const WIDE: u16 = 160;
 
 #[derive(Debug, Clone, Default)]
@@ -30,7 +32,7 @@ impl App {
         self.visit(if thing.is_exchange() {
             "exchanges"
         } else {
-            "queues"
+            QUEUES
         });
         self.modals.push(Modal::Detail(
             thing.clone(),

@@ -108,6 +108,8 @@ impl App {
     fn adjust_pace(&mut self, now: Moment) -> Option<Effect> {
         let pace = if self.frozen.is_some() {
             Pace::Paused
+        } else if self.are_queues_read(now) {
+            Pace::Eager
         } else if self.is_idle(now) {
             Pace::Resting
         } else {

@@ -1,6 +1,7 @@
 //! How often the console evaluates its findings and redraws: at once for news, and otherwise every second. A console
 //! that nobody uses *rests*: it polls less often, and redraws once for each poll of the brokers.
 
+use crate::details::navigation;
 use crate::dialogs::Modal;
 use crate::state::App;
 use crate::state::timeline::News;
@@ -11,6 +12,9 @@ use std::time::Duration;
 
 /// The console rests after this long without a key or news.
 const RESTS_AFTER: Duration = Duration::from_secs(5);
+/// Somebody who has opened the queues may watch them for this long without a key.
+const READS_FOR: Duration = Duration::from_secs(60);
+
 /// At rest, a frame this old is replaced even if the brokers have sent no new figures.
 pub(crate) const OLDEST_FRAME: Duration = Duration::from_millis(5500);
 
@@ -30,6 +34,15 @@ impl App {
             && self.modals.is_empty()
             && self.filter.is_none()
             && self.notice(now).is_none()
+    }
+
+    /// Whether somebody has lately used the console, and its list of queues is open. Of very many queues, only the rows on
+    /// screen are polled.
+    pub(crate) fn are_queues_read(&self, now: Moment) -> bool {
+        self.pane().name() == navigation::QUEUES
+            && !self.model.counts_apart
+            && self.wall.is_none()
+            && self.last_input.is_some_and(|at| now.since(at) < READS_FOR)
     }
 
     fn urgent_findings(&self) -> impl Iterator<Item = &Finding> {
@@ -98,7 +111,7 @@ impl App {
                     .and_then(|reading| reading.last())
                     == Some(report)
             }
-            Ok(Payload::Queues(_)) if self.asked.pace == Pace::Running => false,
+            Ok(Payload::Queues(_)) if self.asked.pace != Pace::Resting => false,
             Ok(_) if self.list().asks(self).contains(&source.kind) => false,
             Ok(_) => matches!(source.kind.spec().demand, Demand::Always | Demand::Watchers),
             Err(_) => false,

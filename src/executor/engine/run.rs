@@ -246,9 +246,14 @@ impl Task {
             let prepared = engine.prepare_again(record, permit).await?;
             return Ok((prepared, engine.look_at(record).await));
         }
+        let basis = engine.survey(|kind| is_basic(kind, &record.plan));
+        if facts::only_vhost(&record.plan.action).is_some() {
+            // Its basis is only the metadata store, which need not wait for the locks.
+            let (prepared, model) = tokio::join!(engine.prepare(record, permit), basis);
+            return Ok((prepared?, model));
+        }
         let prepared = engine.prepare(record, permit).await?;
-        let model = engine.survey(|kind| is_basic(kind, &record.plan)).await;
-        Ok((prepared, model))
+        Ok((prepared, basis.await))
     }
 
     async fn carry_out(self, permit: Permit) -> Result<RunOutcome, StartError> {

@@ -5,6 +5,7 @@ use crate::engine::Engine;
 use rmqtop_commands::Read;
 use rmqtop_connections::link;
 use rmqtop_model::{HostName, Model, Sudoer};
+use rmqtop_runbooks::Action;
 use rmqtop_runbooks::conditions::checks::{HOST_ACCESS, HOSTS_LOCKED};
 use rmqtop_runbooks::conditions::rights::watch_only;
 use rmqtop_runbooks::{Plan, Refusal, Verdict};
@@ -14,11 +15,34 @@ use std::time::Duration;
 const LIMIT: Duration = link::SLOW_HOST;
 const SHELL: &str = "sh";
 
+/// What a host has said about its lock before the plan was known.
+pub(crate) struct EarlyAnswer {
+    host: HostName,
+    obstacle: Option<String>,
+}
+
 impl Engine {
+    /// Asks the host that usually gets the requests of `action`, so that the answer comes with the first readings.
+    pub(crate) async fn ask_about_lock(&self, action: &Action) -> Option<EarlyAnswer> {
+        if action.requirements().runs_commands() || matches!(action, Action::Tap(_)) {
+            return None;
+        }
+        let (host, _) = self.cluster.inventory.nodes().next()?;
+        Some(EarlyAnswer {
+            host: host.name.clone(),
+            obstacle: self.lock_obstacle(&host.name).await,
+        })
+    }
+
     /// # Errors
     ///
     /// Returns a refusal if the configuration allows no local lock.
-    pub(crate) async fn check_lock(&self, plan: &mut Plan, model: &Model) -> Result<(), Refusal> {
+    pub(crate) async fn check_lock(
+        &self,
+        plan: &mut Plan,
+        model: &Model,
+        early: Option<EarlyAnswer>,
+    ) -> Result<(), Refusal> {
         // All requests go to one member.
         let request = plan.steps.iter().find(|it| it.change.is_some());
         let Some(step) = request.filter(|_| {
@@ -27,7 +51,11 @@ impl Engine {
         }) else {
             return Ok(());
         };
-        let Some(obstacle) = self.lock_obstacle(&step.host, model).await else {
+        let obstacle = match early {
+            Some(early) if early.host == step.host => early.obstacle,
+            Some(_) | None => self.lock_obstacle(&step.host).await,
+        };
+        let Some(obstacle) = obstacle else {
             return Ok(());
         };
         if model.restrictions.needs_host_lock {
@@ -50,11 +78,11 @@ impl Engine {
     }
 
     /// Why `host` cannot be locked.
-    async fn lock_obstacle(&self, host: &HostName, model: &Model) -> Option<String> {
+    async fn lock_obstacle(&self, host: &HostName) -> Option<String> {
         let Some(link) = self.links.get(host) else {
             return Some("no SSH".to_owned());
         };
-        if model.restrictions.probed.contains(host) {
+        if self.cluster.restrictions().probed.contains(host) {
             return Some(format!("{host} has only a probe"));
         }
         // Asking `sudo` on behalf of a login that has none would alarm the host's owner.

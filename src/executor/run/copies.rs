@@ -146,7 +146,12 @@ impl Courier {
     async fn works(mut self, mut grown: watch::Receiver<u64>, sender: watch::Sender<Tried>) {
         while grown.changed().await.is_ok() {
             let upto = *grown.borrow_and_update();
-            let end = self.brings(upto).await;
+            // The last part includes this one, and the host accepts the two in any order.
+            let may_be_overtaken = !self.opens;
+            let end = tokio::select! {
+                end = self.brings(upto) => end,
+                () = ends_beyond(grown.clone(), upto), if may_be_overtaken => continue,
+            };
             let is_taken = end == CopyEnd::Taken;
             sender.send_replace(Tried { upto, end });
             if is_taken {
@@ -211,6 +216,14 @@ impl Courier {
                 CopyEnd::Missed(format!("no answer within {} s", LIMIT.as_secs()))
             }
         })
+    }
+}
+
+/// Returns once the run has ended with a journal that is longer than `length`.
+async fn ends_beyond(mut grown: watch::Receiver<u64>, length: u64) {
+    while grown.changed().await.is_ok() {}
+    if *grown.borrow() == length {
+        std::future::pending::<()>().await;
     }
 }
 

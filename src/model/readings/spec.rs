@@ -70,7 +70,8 @@ pub enum Pace {
     /// Everything is polled at its own interval.
     #[default]
     Running,
-    /// The data of this source is on screen: while it answers quickly, it is polled at every beat.
+    /// The data of this source is on screen: while it answers quickly, it is polled at every beat. As the pace of a whole
+    /// console, it means that somebody is reading the queues.
     Eager,
     /// Nobody works here and all is well: nothing is polled more often than the brokers.
     Resting,

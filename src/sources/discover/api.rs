@@ -21,6 +21,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub(super) const LIMIT: Duration = Duration::from_secs(10);
+const OVERVIEW: &str = "overview?columns=node,cluster_name,rabbitmq_version,listeners";
+
 /// How long to wait for a local node to report its name.
 const SOON: Duration = Duration::from_secs(1);
 
@@ -112,6 +114,33 @@ impl<'a> ApiSession<'a> {
 
     fn who(&self) -> &str {
         self.user.unwrap_or("the token's user")
+    }
+
+    /// Sends no login.
+    async fn open_connection(&self) {
+        let root = self.base.strip_suffix("/api").unwrap_or(&self.base);
+        http::open_connection(self.client.clone(), root.to_owned()).await;
+    }
+
+    /// Returns what the broker says about the user. Each member's proof will need a connection, and most clusters have
+    /// three.
+    async fn log_in(&self) -> Result<Value, String> {
+        let (user, (), ()) = tokio::join!(
+            self.get("whoami"),
+            self.open_connection(),
+            self.open_connection()
+        );
+        user
+    }
+
+    /// The overview, and the nodes. A user who may not see those gets its virtual hosts, which name them.
+    async fn overview_and_members(&self, sees_nodes: bool) -> Result<(Value, Value), String> {
+        if sees_nodes {
+            return tokio::try_join!(self.get(OVERVIEW), self.get(addresses::NODES));
+        }
+        let (overview, vhosts) =
+            tokio::join!(self.get(OVERVIEW), self.get("vhosts?columns=cluster_state"));
+        Ok((overview?, vhosts.unwrap_or_default()))
     }
 
     /// The status and the body.
@@ -272,20 +301,15 @@ pub(super) async fn ask(
         .or(password)
         .ok_or_else(|| no_password(target))?;
     let door = ApiSession::new(target, access, user, secret)?;
-    let tags = tags(&door.get("whoami").await?);
-    let overview = door
-        .get("overview?columns=node,cluster_name,rabbitmq_version,listeners")
-        .await?;
+    let tags = tags(&door.log_in().await?);
     let is_watcher = |tags: &Vec<String>| tags.iter().any(|tag| WATCHERS.contains(&tag.as_str()));
     let sees_nodes = tags.as_ref().is_none_or(is_watcher);
+    let (overview, listed) = door.overview_and_members(sees_nodes).await?;
     let own = word(&overview, "node").and_then(|node| NodeName::parse(&node).ok());
-    let mut listed = Value::Null;
     let nodes = if sees_nodes {
-        listed = door.get(addresses::NODES).await?;
         listed_nodes(&listed)
     } else {
-        let vhosts = door.get("vhosts?columns=cluster_state").await;
-        nodes_of_vhosts(&vhosts.unwrap_or_default())
+        nodes_of_vhosts(&listed)
     };
     let mut facts = ApiFacts {
         cluster_name: word(&overview, "cluster_name"),

@@ -4,6 +4,7 @@
 use super::url::origin;
 use super::{Answer, Body, HttpClient, REJECTED_PAUSE, Ready, TOKEN_IN_USE};
 use reqwest::StatusCode;
+use rmqtop_connections::http::open_connection;
 use rmqtop_model::{FailureKind, Shown, SourceFailure};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +20,10 @@ impl HttpClient {
             return Ok(());
         };
         let whoami = format!("{}{path}", origin(url));
+        if self.proofs.wants_connection(origin(url)) && self.way(url).is_none() {
+            let root = whoami.trim_end_matches("/api/whoami").to_owned();
+            tokio::spawn(open_connection(ready.http.clone(), root));
+        }
         let attempt = || async {
             self.check_rejected(url)?;
             let begun = Instant::now();

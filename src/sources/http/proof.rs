@@ -12,6 +12,9 @@ use tokio::time::Instant;
 /// A server that has just accepted no connection is not tried again for this long.
 const UNREACHED: Duration = Duration::from_millis(500);
 
+/// The widest wave of requests to one server.
+const CONNECTIONS: usize = 20;
+
 /// Held during a test. Stores the last failure and its time, which all waiting callers share.
 type Trial = tokio::sync::Mutex<Option<(SourceFailure, Instant)>>;
 
@@ -26,6 +29,8 @@ pub(super) struct Proofs {
 struct ProofState {
     accepted: BTreeSet<String>,
     trials: BTreeMap<String, Arc<Trial>>,
+    /// How many callers have asked `wants_connection`.
+    waiters: BTreeMap<String, usize>,
 }
 
 impl Proofs {
@@ -75,7 +80,20 @@ impl Proofs {
     /// Treats the password as changed: all servers are tested again, except those where a test is
     /// still running.
     pub(super) fn doubt(&self) {
-        self.state().accepted.clear();
+        let mut state = self.state();
+        state.accepted.clear();
+        state.waiters.clear();
+    }
+
+    /// Whether the caller will wait for another one's test, and should open its own connection meanwhile.
+    pub(super) fn wants_connection(&self, origin: &str) -> bool {
+        if self.is_accepted(origin) {
+            return false;
+        }
+        let mut state = self.state();
+        let waiters = state.waiters.entry(origin.to_owned()).or_default();
+        *waiters = waiters.saturating_add(1);
+        (2..=CONNECTIONS).contains(waiters)
     }
 
     fn is_accepted(&self, origin: &str) -> bool {

@@ -2,6 +2,7 @@
 
 use super::flow::Watchlist;
 use super::health_tool::HealthTool;
+use super::members::SharedMembers;
 use super::recent::RecentAnswers;
 use super::rows::queue::ReusedValues;
 use super::scheduler::{Request, Scheduler, WHOAMI};
@@ -54,7 +55,10 @@ pub struct Api {
     pub(super) hidden_queues: AtomicU64,
     pub(super) interval: StatisticsInterval,
     watchlist: Mutex<Watchlist>,
+    /// Shared by the lists of queues until they are in the watchlist.
+    pub(super) listing: tokio::sync::RwLock<()>,
     pub(super) recent: RecentAnswers,
+    pub(super) members: SharedMembers,
     /// The surveys under way.
     pub(crate) surveys: Surveys,
     /// The hosts whose addresses lead to another cluster.
@@ -139,6 +143,8 @@ impl Api {
             hidden_queues: AtomicU64::new(0),
             interval: StatisticsInterval::default(),
             recent: RecentAnswers::default(),
+            members: SharedMembers::default(),
+            listing: tokio::sync::RwLock::default(),
             watchlist: Mutex::default(),
             surveys: Surveys::default(),
             strangers: Mutex::default(),

@@ -20,6 +20,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use idle_channels::IdleChannels;
 use rmqtop_commands::broker::api::encoded;
+use rmqtop_model::metrics::flow::QueueFlow;
 use rmqtop_model::queues::depths::FEW;
 use rmqtop_model::{
     ChannelUse, ConsumingClient, Cost, ExchangeFlow, FlowReport, HostName, NodeName, Observation,
@@ -29,6 +30,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 use traffic::QueueKey;
 use watchlist::{Round, Selection};
@@ -50,6 +52,9 @@ const CLIENT: &str = "name,user,protocol,state,connected_at,channels,channel_max
 const SORTABLE: u64 = 5000;
 /// After a list of queues that took this long, the broker is spared a second one.
 const COSTLY_LIST: Duration = Duration::from_secs(4);
+/// A single look chooses its queues only by a list that is this new.
+const JUST_LISTED: Duration = Duration::from_secs(5);
+
 /// With very many queues, even the totals are costly.
 const RARELY: Duration = Duration::from_secs(140);
 
@@ -199,8 +204,7 @@ async fn name_clients(
         own().any(ExchangeFlow::is_celery_broadcast)
             && own().all(|exchange| exchange.is_celery_broadcast() || exchange.lost() == 0)
     };
-    let is_explained =
-        is_polling() && !report.unrouted.is_empty() && report.unrouted.keys().all(is_habit);
+    let is_explained = !report.unrouted.is_empty() && report.unrouted.keys().all(is_habit);
     if channels <= SORTABLE && !is_explained {
         Box::pin(unroutable::name_publishers(member, report)).await?;
     }
@@ -262,23 +266,28 @@ async fn ask_nodes(member: Member<'_>, report: &mut FlowReport) -> Result<bool, 
     Ok(has_alarm)
 }
 
-async fn examine_suspects(
-    member: Member<'_>,
-    round: &Round,
-    suspects: Vec<QueueKey>,
-    report: &mut FlowReport,
-) {
-    Box::pin(queues::add_missing(member, &suspects, &mut report.queues)).await;
-    Box::pin(close_look::add(member, &mut report.queues, &suspects)).await;
-    queues::confirm_stuck_letters(member, &mut report.queues).await;
+/// What the samples of the queues show.
+struct QueueSamples {
+    round: Round,
+    /// The queues with messages.
+    filled: Vec<QueueFlow>,
+    screening: traffic::Screening,
+}
+
+async fn examine_suspects(member: Member<'_>, suspects: &[QueueKey], queues: &mut Vec<QueueFlow>) {
+    Box::pin(queues::add_missing(member, suspects, queues)).await;
+    Box::pin(close_look::add(member, queues, suspects)).await;
+    queues::confirm_stuck_letters(member, queues).await;
+}
+
+/// Tells the next poll which queues it need not sample, and which it must.
+fn remember_samples(api: &Api, round: &Round, suspects: Vec<QueueKey>, report: &FlowReport) {
     let stopped = report
         .stops
         .iter()
         .filter_map(|stop| stop.vhost.clone().zip(stop.queue.clone()));
     if is_polling() {
-        member
-            .api
-            .watchlist()
+        api.watchlist()
             .note_samples(round, &report.queues, stopped.chain(suspects));
     }
 }
@@ -306,13 +315,16 @@ impl Flow {
                 Ok(Value::Null)
             }
         };
-        let (overview, earlier) =
-            tokio::try_join!(Box::pin(member.object(RECENT)), Box::pin(earlier))?;
-        let mut report = FlowReport {
-            totals: totals(&overview),
-            earlier: totals(&earlier),
-            ..FlowReport::default()
-        };
+        let mut report = FlowReport::default();
+        let (overview, earlier, long_interval, has_alarm) = tokio::join!(
+            Box::pin(member.object(RECENT)),
+            Box::pin(earlier),
+            member.api.long_interval(member.host),
+            Box::pin(ask_nodes(member, &mut report)),
+        );
+        let (overview, earlier) = (overview?, earlier?);
+        report.totals = totals(&overview);
+        report.earlier = totals(&earlier);
         if tags::is_tenant(member.api, member.host).await? {
             // The broker counts the new connections of all users, but lists only this user's.
             report.totals.opened = SampleSeries::default();
@@ -321,93 +333,123 @@ impl Flow {
             report.omitted.push("the brokers keep no statistics".into());
             return Ok(report);
         }
-        report.long_interval = member.api.long_interval(member.host).await;
+        let has_alarm = has_alarm?;
+        report.long_interval = long_interval;
         traffic::of_cluster(&overview, &earlier, &mut report);
-        let mut report = Box::pin(self.complete(member, overview, has_many, report)).await?;
-        let waiting = Box::pin(queues::without_streams(member, &earlier, &report.queues)).await;
-        report.earlier_waiting = waiting.unwrap_or_default();
-        Ok(report)
-    }
 
-    /// Adds all that the totals in `overview` do not show.
-    async fn complete(
-        &self,
-        member: Member<'_>,
-        overview: Value,
-        has_many: bool,
-        mut report: FlowReport,
-    ) -> Result<FlowReport, SourceFailure> {
-        // The totals leave out a queue whose leader is away.
-        let is_filled = report.totals.ready.0.iter().any(|ready| *ready > 0)
-            || count_at(&overview, "/queue_totals/messages") != Some(0);
-
-        let round = if is_polling() {
-            self.api.watchlist().next_round()
-        } else {
-            Round::default()
-        };
-        let few = async {
-            let begun = Instant::now();
-            let count = count_at(&overview, "/object_totals/queues");
-            let filled = if has_many || !is_filled {
-                Vec::new()
-            } else {
-                queues::all(member, count, &self.filled_queues, &round).await?
-            };
-            Ok((filled, begun.elapsed()))
-        };
-        let rest = self.ask_beside_queues(member, &overview, has_many, &mut report);
-        let ((few, took), (has_alarm, suspects)) = tokio::try_join!(Box::pin(few), Box::pin(rest))?;
-        let is_costly = traffic::only_suspects(member, &overview, took > COSTLY_LIST);
-        let screening = Box::pin(traffic::of_queues(
-            member,
-            &overview,
-            has_many,
-            is_costly.then_some(&suspects),
-            &round.moving,
-        ))
-        .await?;
-        report.queues = few;
-        report.stops.extend(screening.stops);
+        let (suspects, suspect_vhosts) = oneshot::channel();
+        let (sampled, ()) = tokio::try_join!(
+            Box::pin(self.sample_queues(member, &overview, has_many, suspect_vhosts)),
+            Box::pin(self.ask_beside_queues(member, &overview, has_many, suspects, &mut report)),
+        )?;
+        report.queues = sampled.filled;
+        report.stops.extend(sampled.screening.stops);
         report.allow_for_interval();
-        if count_at(&overview, "/object_totals/channels") <= Some(SORTABLE) {
-            report.idle_channels = Box::pin(self.idle_channels.search(member, &report.stops)).await;
-        }
         if has_many {
             queues::of_many(member, &overview, &self.thresholds, has_alarm, &mut report).await?;
         }
-        Box::pin(examine_suspects(
-            member,
-            &round,
-            screening.suspects,
-            &mut report,
-        ))
-        .await;
+
+        let suspects = sampled.screening.suspects;
+        let streams = queues::streams(&report.queues);
+        let idle_channels = async {
+            if count_at(&overview, "/object_totals/channels") > Some(SORTABLE) {
+                return Vec::new();
+            }
+            self.idle_channels.search(member, &report.stops).await
+        };
+        let (idle_channels, waiting, ()) = tokio::join!(
+            Box::pin(idle_channels),
+            Box::pin(queues::without_streams(member, &earlier, &streams)),
+            Box::pin(examine_suspects(member, &suspects, &mut report.queues)),
+        );
+        report.idle_channels = idle_channels;
+        report.earlier_waiting = waiting.unwrap_or_default();
+        remember_samples(member.api, &sampled.round, suspects, &report);
         self.has_answered.store(true, Ordering::Relaxed);
         Ok(report)
     }
 
-    /// Adds members, exchanges and clients. Returns whether a member has an alarm, and the suspicious virtual hosts.
+    /// Samples the queues that hold messages, and screens those that have traffic. A slow broker screens only the
+    /// `suspect_vhosts`.
+    async fn sample_queues(
+        &self,
+        member: Member<'_>,
+        overview: &Value,
+        has_many: bool,
+        suspect_vhosts: oneshot::Receiver<Vec<VhostName>>,
+    ) -> Result<QueueSamples, SourceFailure> {
+        let begun = Instant::now();
+        let count = count_at(overview, "/object_totals/queues");
+        let is_first = !self.has_answered.load(Ordering::Relaxed);
+        if is_first && !has_many && count > Some(traffic::FINE) {
+            // The first list is under way, and will show which queues are worth sampling.
+            drop(member.api.listing.write().await);
+        }
+        let round = if is_polling() {
+            member.api.watchlist().next_round()
+        } else {
+            member.api.watchlist().audit(JUST_LISTED)
+        };
+        // The totals leave out a queue whose leader is away.
+        let is_filled = series(overview, "/queue_totals/messages_ready")
+            .0
+            .iter()
+            .any(|ready| *ready > 0)
+            || count_at(overview, "/queue_totals/messages") != Some(0);
+
+        let filled = async {
+            if !is_filled || has_many {
+                return Ok(Vec::new());
+            }
+            queues::all(member, count, &self.filled_queues, &round).await
+        };
+
+        let (filled, screening) = if round.moving == Selection::All {
+            // The first list shows whether the broker has time for a second one.
+            let filled = Box::pin(filled).await?;
+            let mut only = None;
+            if traffic::only_suspects(member, overview, begun.elapsed() > COSTLY_LIST) {
+                only = Some(suspect_vhosts.await.unwrap_or_default());
+            }
+            let screening =
+                traffic::of_queues(member, overview, has_many, only.as_deref(), &round.moving);
+            (filled, Box::pin(screening).await?)
+        } else {
+            let screening = traffic::of_queues(member, overview, has_many, None, &round.moving);
+            tokio::try_join!(Box::pin(filled), Box::pin(screening))?
+        };
+        Ok(QueueSamples {
+            round,
+            filled,
+            screening,
+        })
+    }
+
+    /// Adds virtual hosts, exchanges and clients. The suspicious virtual hosts go to `suspects` as soon as they are known.
     async fn ask_beside_queues(
         &self,
         member: Member<'_>,
         overview: &Value,
         has_many: bool,
+        suspects: oneshot::Sender<Vec<VhostName>>,
         report: &mut FlowReport,
-    ) -> Result<(bool, Vec<VhostName>), SourceFailure> {
-        let mut suspects = Vec::new();
-        let (has_alarm, readers) = tokio::join!(
-            Box::pin(ask_nodes(member, report)),
+    ) -> Result<(), SourceFailure> {
+        let has_clients = report.totals.connections != Some(0)
+            || !report.stops.is_empty()
+            || report.totals.opened.increase(60) > 0;
+        let vhosts = async {
+            if !has_clients {
+                return Ok(Vec::new());
+            }
+            traffic::of_vhosts(member, overview, report).await
+        };
+        let (vhosts, readers) = tokio::join!(
+            Box::pin(vhosts),
             Box::pin(readers::stalled(member, overview))
         );
-        let has_alarm = has_alarm?;
         report.stalled_readers = readers;
-        if report.totals.connections != Some(0)
-            || !report.stops.is_empty()
-            || report.totals.opened.increase(60) > 0
-        {
-            suspects = Box::pin(traffic::of_vhosts(member, overview, report)).await?;
-        }
+        // A prompt broker screens all queues, and nobody waits for them.
+        let _unwanted = suspects.send(vhosts?);
         if overview.get("rates_mode").is_some_and(|it| it == "none") {
             report
                 .omitted
@@ -429,7 +471,7 @@ impl Flow {
         let channels = count_at(overview, "/object_totals/channels").unwrap_or(0);
         name_clients(member, channels, report).await?;
         Box::pin(unroutable::find_direct_replies(member, overview, report)).await;
-        Ok((has_alarm, suspects))
+        Ok(())
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::versions::Versions;
 use super::{CLUSTER_NAME, OVERVIEW, OneNode, VERSION, expect_ok, rows, tags};
+use crate::http::Answer;
 use crate::source::{AskOne, Source};
 use rmqtop_connections::link::SLOW_HOST;
 use rmqtop_model::{
@@ -148,19 +149,24 @@ impl NodeView {
     }
 
     async fn ask_with_versions(&self) -> Result<BrokerReport, SourceFailure> {
-        let ask = async |path: &str| {
-            let (overview, nodes) = tokio::join!(self.node.get(OVERVIEW), self.node.get(path));
-            rows::broker(&expect_ok(overview?)?, &expect_ok(nodes?)?)
-        };
         if !self.versions.is_new() {
-            let mut report = ask(NODES).await?;
+            let mut report = self.view(self.node.members()).await?;
             if self.versions.fill_in(&mut report.nodes) {
                 return Ok(report);
             }
         }
-        let report = ask(&format!("{NODES},applications")).await?;
+        let with_versions = format!("{NODES},applications");
+        let report = self.view(self.node.get(&with_versions)).await?;
         self.versions.learn(&report.nodes);
         Ok(report)
+    }
+
+    async fn view(
+        &self,
+        nodes: impl Future<Output = Result<Answer, SourceFailure>>,
+    ) -> Result<BrokerReport, SourceFailure> {
+        let (overview, nodes) = tokio::join!(self.node.get(OVERVIEW), Box::pin(nodes));
+        rows::broker(&expect_ok(overview?)?, &expect_ok(nodes?)?)
     }
 
     /// What a node can report without contacting its peers. A response proves that its app is

@@ -56,7 +56,9 @@ impl OneThing for OneQueue {
             format!("{path}/bindings"),
         );
         let ask = async |path| expect_ok(api.get(host, path).await?);
-        let (queue, history, bindings) = tokio::join!(ask(&queue), ask(&history), ask(&bindings));
+        let reports_rarely = async { !is_polling() && api.long_interval(host).await.is_some() };
+        let (queue, history, bindings, reports_rarely) =
+            tokio::join!(ask(&queue), ask(&history), ask(&bindings), reports_rarely);
         if queue
             .as_ref()
             .is_err_and(|failure| failure.kind == FailureKind::Absent)
@@ -76,7 +78,7 @@ impl OneThing for OneQueue {
                 report.effective = effective.unwrap_or_default();
                 report.facts = QueueFacts::clone(&row);
             }
-        } else if !is_polling() && api.long_interval(host).await.is_some() {
+        } else if reports_rarely {
             let page = Box::pin(queue_list::plain(api, host, &vhost)).await?;
             let counted = page
                 .rows

@@ -6,7 +6,6 @@
 
 use super::{Api, expect_ok, gaps, prometheus, rows, wire};
 use crate::http::arriving;
-use crate::polling::poller;
 use futures_util::future::join_all;
 use rmqtop_commands::broker::api::encoded;
 use rmqtop_model::queues::depths::FEW;
@@ -76,6 +75,7 @@ pub(super) async fn queues(
     if let Some(vhost) = vhost {
         return Box::pin(queues_of(api, host, vhost, count)).await;
     }
+    let listing = api.listing.read().await;
     let mut looks = 1;
     loop {
         let mut page = list(api, host, ALL, count).await?;
@@ -101,10 +101,9 @@ pub(super) async fn queues(
         }
         let are_hidden = later == count && (is_confirmed || missing > SHORT_LIVED);
         if missing == 0 || is_churn || are_hidden || looks >= LOOKS {
+            api.watchlist().note_list(&page);
+            drop(listing);
             gaps::fill(&mut page, api, host).await;
-            if poller::is_polling() {
-                api.watchlist().note_list(&page);
-            }
             return Ok(api.bounded(host, page).await);
         }
         (count, looks) = (later, looks + 1);

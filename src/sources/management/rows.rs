@@ -170,6 +170,14 @@ pub(super) fn broker(overview: &Answer, nodes: &Answer) -> Result<BrokerReport, 
     })
 }
 
+/// The members without their figures.
+pub(super) fn states(nodes: &Answer) -> Result<Vec<NodeRow>, SourceFailure> {
+    wire::every_row(nodes, |row| {
+        let row = node_row(&wire::exactly(row)?)?;
+        Some(NodeRow { stats: None, ..row })
+    })
+}
+
 /// Mnesia remembers that a member was cut off even after the cluster has forgotten it (seen on
 /// 3.10.8). A node that is no longer a member is not a side of a partition.
 fn leave_strangers_out(rows: &mut [NodeRow]) {

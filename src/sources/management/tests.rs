@@ -9,6 +9,7 @@ mod pages;
 mod prefix;
 mod replicas;
 mod resources;
+mod waves;
 
 use super::{Api, ClusterView, NodeView, OneNode, QuorumCheck, VirtualHostCheck};
 use crate::http::{HttpClient, Limits};
@@ -194,7 +195,11 @@ async fn stranger(delay: Duration) -> MockServer {
 
 /// The requested paths, in order.
 async fn asked(server: &MockServer) -> Vec<String> {
-    let requests = server.received_requests().await.unwrap();
+    let mut requests = server.received_requests().await.unwrap();
+    // These only open connections.
+    requests.retain(|request| {
+        request.url.path() != "/favicon.ico" || request.headers.contains_key("authorization")
+    });
     let path = |request: &wiremock::Request| request.url.path().to_owned();
     requests.iter().map(path).collect()
 }

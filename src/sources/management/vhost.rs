@@ -34,7 +34,8 @@ impl OneThing for WholeVhost {
             let asked = api.get_within(host, &path, Self::KIND.spec().limit, None);
             expect_ok(asked.await?)
         };
-        let (queues, counts, exchanges, bindings) = tokio::join!(
+        let (interval, queues, counts, exchanges, bindings) = tokio::join!(
+            api.long_interval(host),
             ask(format!("queues/{vhost}?columns={COUNTS},{DETAILS}")),
             ask(format!(
                 "queues/{vhost}?disable_stats=true&enable_queue_totals=true&columns={COUNTS}"
@@ -54,7 +55,7 @@ impl OneThing for WholeVhost {
             .into_map();
         update(&mut queues, &counts);
         let mut consumers = Some(Vec::new());
-        let is_outdated = api.long_interval(host).await.is_some();
+        let is_outdated = interval.is_some();
         if is_outdated || queues.iter().any(|(_, it)| it.figures.consumers > Some(0)) {
             let listed = async {
                 parse_aside(

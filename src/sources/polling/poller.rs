@@ -43,6 +43,11 @@ pub(crate) fn unhurried<F: Future>(work: F) -> impl Future<Output = F::Output> {
     POLLING.scope(Some(Pace::Running), work)
 }
 
+#[cfg(test)]
+pub(crate) fn at_rest<F: Future>(poll: F) -> impl Future<Output = F::Output> {
+    POLLING.scope(Some(Pace::Resting), poll)
+}
+
 /// Whether the caller is part of a poll for a console at which nobody works.
 pub(crate) fn is_resting() -> bool {
     POLLING

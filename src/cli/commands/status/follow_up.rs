@@ -13,11 +13,22 @@ const HOUR_MS: u64 = 3_600_000;
 /// Between the two counts of refused logins.
 const PAUSE: Duration = Duration::from_secs(3);
 
-/// Adds the hosts' reports on whether they turn clients away, and then reads what the findings so far call for.
-pub(super) async fn read(engine: &Engine, model: &mut Model, admission_reports: Vec<Observation>) {
+/// Adds the hosts' reports on whether they turn clients away, and the brokers' own counts where those lack a log.
+pub(super) async fn add_logins(
+    engine: &Engine,
+    model: &mut Model,
+    admission_reports: Vec<Observation>,
+) {
     for observation in admission_reports {
         model.apply(observation);
     }
+    for observation in count_logins(engine, model, clock::now()).await {
+        model.apply(observation);
+    }
+}
+
+/// Reads what the findings so far call for.
+pub(super) async fn read(engine: &Engine, model: &mut Model) {
     let now = clock::now();
     let mut due = needs::due(model, now);
     due.retain(|kind| {
@@ -42,11 +53,7 @@ pub(super) async fn read(engine: &Engine, model: &mut Model, admission_reports: 
         }
         due.contains(&source.kind)
     };
-    let (more, logins) = tokio::join!(
-        engine.fleet.survey_of(is_due),
-        count_logins(engine, model, now)
-    );
-    for observation in more.into_iter().chain(logins) {
+    for observation in engine.fleet.survey_of(is_due).await {
         model.apply(observation);
     }
     // The uptimes show which members have just started.

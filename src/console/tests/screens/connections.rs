@@ -265,7 +265,7 @@ fn overview_shows_churn_rates() {
 fn connections_are_polled_only_while_they_are_on_screen() {
     let mut stage = Stage::on(&Scene::healthy("4.0.5"));
     let looks = |kind| Effect::LookAt(Vec::from_iter(kind));
-    assert!(stage.press("3").is_empty());
+    assert!(stage.press("2").is_empty());
     assert_eq!(stage.press("4"), [looks(Some(SourceKind::Connections))]);
     assert!(stage.text(80, 24).contains("asking …"));
     assert!(stage.press("j").is_empty());

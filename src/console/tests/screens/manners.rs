@@ -378,7 +378,7 @@ fn plan_can_be_closed_reopened_and_undone() {
         undo: Some(Box::new(Action::StartCluster)),
         ..plan()
     };
-    for keys in ["2 shift-g a enter", "esc 3 ctrl-p"] {
+    for keys in ["2 shift-g a enter", "esc 6 ctrl-p"] {
         let effects = stage.press(keys);
         assert!(matches!(&effects[..], [Effect::Plan { action, .. }] if *action == plan.action));
         stage.update(answered(asked(&effects).ticket, Ok(plan.clone())));

@@ -88,3 +88,18 @@ fn clients_that_no_load_balancer_counts_are_listed_once() {
     let effects = stage.update(Msg::Gathered(vec![listed]));
     assert!(effects.contains(&Effect::LookAt(Vec::new())), "{effects:?}");
 }
+
+#[test]
+fn queues_are_polled_eagerly_for_a_minute_after_a_key() {
+    let mut stage = resting();
+    assert_eq!(stage.press("3"), [Effect::SetPace(Pace::Eager)]);
+    let paces = |effects: Vec<Effect>| -> Vec<Effect> {
+        effects
+            .into_iter()
+            .filter(|effect| matches!(effect, Effect::SetPace(_)))
+            .collect()
+    };
+    assert_eq!(paces(stage.passes(SECOND * 59).update(Msg::Ticked)), []);
+    let later = paces(stage.passes(SECOND * 10).update(Msg::Ticked));
+    assert_eq!(later, [Effect::SetPace(Pace::Resting)]);
+}

@@ -87,16 +87,20 @@ impl Witness<'_> {
             port: at.port,
             ..self.target.clone()
         };
-        let base = api::base(&member);
-        match locate::try_at(member, Origin::Guessed, self.access).await {
+        let own = ApiSession {
+            base: api::base(&member),
+            ..self.session.clone()
+        };
+        let (tried, ()) = tokio::join!(
+            locate::try_at(member, Origin::Guessed, self.access),
+            own.open_connection()
+        );
+        match tried {
             Ok(_) => {}
             Err(Miss::Foreign(_)) => return Identity::Different,
             Err(Miss::Unanswered(_) | Miss::Untrusted(_)) => return Identity::Unknown,
         }
-        let own = ApiSession {
-            base,
-            ..self.session.clone()
-        };
+
         let path = identity::logins_path(node);
         let named = self.session;
         identity::compare([named.body(&path), own.body(&path), named.body(&path)]).await

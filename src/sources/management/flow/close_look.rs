@@ -132,11 +132,14 @@ async fn look(member: Member<'_>, queue: &mut QueueFlow) -> Option<()> {
     let (vhost, name) = (encoded(queue.vhost.0.raw()), encoded(queue.name.0.raw()));
     let path = format!("queues/{vhost}/{name}");
     let recent = format!("{path}?{RECENT}&columns={SAMPLES},consumer_details");
-    let recent = Box::pin(member.object(&recent)).await.ok()?;
     let hour = format!("{path}?{HOUR}&columns={SAMPLES}");
-    let hour = Box::pin(member.object(&hour)).await.ok()?;
+    let (recent, hour) = tokio::try_join!(
+        Box::pin(member.object(&recent)),
+        Box::pin(member.object(&hour))
+    )
+    .ok()?;
     let consumers = recent.get("consumer_details").and_then(Value::as_array);
-    let mut clients: Vec<ConsumingClient> = Vec::new();
+    let mut named: Vec<(Shown, Option<Shown>)> = Vec::new();
     let mut others: BTreeSet<Shown> = BTreeSet::new();
     for consumer in consumers.into_iter().flatten() {
         if text_at(consumer, "/consumer_tag").is_some_and(|tag| tag.raw().starts_with("rmqtop")) {
@@ -144,16 +147,20 @@ async fn look(member: Member<'_>, queue: &mut QueueFlow) -> Option<()> {
             *counted = counted.map(|count| count.saturating_sub(1));
         } else if let Some(connection) = text_at(consumer, "/channel_details/connection_name")
             && consumer.get("active") != Some(&Value::Bool(false))
-            && clients.iter().all(|known| known.connection != connection)
+            && named.iter().all(|(known, _)| *known != connection)
         {
-            if clients.len() < CLIENTS {
-                let user = text_at(consumer, "/channel_details/user");
-                clients.push(client(member, connection, user).await);
+            if named.len() < CLIENTS {
+                named.push((connection, text_at(consumer, "/channel_details/user")));
             } else {
                 others.insert(connection);
             }
         }
     }
+    let mut asked = Vec::new();
+    for (connection, user) in named {
+        asked.push(client(member, connection, user));
+    }
+    let clients = join_all(asked).await;
     let has_uncounted_consumers = consumers.into_iter().flatten().any(catalog::lacks_channel);
     queue.close_look = from_rows(&recent, &hour).map(|look| CloseLook {
         clients,

@@ -266,29 +266,35 @@ pub(super) async fn add_missing(
     queues.extend(rows.iter().flatten().filter_map(queue));
 }
 
-/// The ready messages in the hour of the `earlier` overview, less what the streams among `queues` kept.
+pub(super) fn streams(queues: &[QueueFlow]) -> Vec<QueueKey> {
+    let streams = queues
+        .iter()
+        .filter(|queue| queue.queue_type == Some(QueueType::Stream));
+    streams.map(QueueFlow::key).collect()
+}
+
+/// The ready messages in the hour of the `earlier` overview, less what the `streams` kept.
 pub(super) async fn without_streams(
     member: Member<'_>,
     earlier: &Value,
-    queues: &[QueueFlow],
+    streams: &[QueueKey],
 ) -> Option<SampleSeries> {
     let totals = earlier.get("queue_totals")?;
-    let streams: Vec<&QueueFlow> = queues
-        .iter()
-        .filter(|queue| queue.queue_type == Some(QueueType::Stream))
-        .collect();
     if !(1..=MOST_STREAMS).contains(&streams.len()) {
         return None;
     }
     let mut waiting = series(totals, "/messages_ready");
     let newest = count_at(totals, "/messages_ready_details/samples/0/timestamp");
-    for stream in streams {
-        let path = format!(
+    let mut paths = Vec::new();
+    for (vhost, name) in streams {
+        paths.push(format!(
             "queues/{}/{}?lengths_age=3600&lengths_incr=60&columns=messages_ready_details.samples",
-            encoded(stream.vhost.0.raw()),
-            encoded(stream.name.0.raw())
-        );
-        let row = member.object(&path).await.ok()?;
+            encoded(vhost.0.raw()),
+            encoded(name.0.raw())
+        ));
+    }
+    for row in futures_util::future::join_all(paths.iter().map(|path| member.object(path))).await {
+        let row = row.ok()?;
         let samples = row.pointer("/messages_ready_details/samples")?.as_array()?;
         waiting = subtract_stream(&waiting, newest, samples);
     }

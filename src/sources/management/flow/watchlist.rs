@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 /// As far back as the samples reach.
 const WATCHED_FOR: Duration = Duration::from_secs(600);
-/// All queues are sampled this often, in case the lists have hidden something.
+/// All queues that have had traffic are sampled this often, in case the lists have hidden something.
 const AUDIT: Duration = Duration::from_mins(15);
 /// An older list tells too little.
 const LIST_AGE: Duration = Duration::from_secs(90);
@@ -52,6 +52,8 @@ pub(super) struct Round {
     pub(super) moving: Selection,
     pub(super) filled: Selection,
     pub(super) parked: Vec<QueueFlow>,
+    /// Whether it leaves out queues that have had traffic, because the lists show none now.
+    trusts_lists: bool,
 }
 
 fn has_moved(before: &QueueRow, after: &QueueRow, span: Duration) -> bool {
@@ -66,6 +68,16 @@ fn has_moved(before: &QueueRow, after: &QueueRow, span: Duration) -> bool {
     delivered as f64 >= (TRICKLE * span.as_secs_f64()).max(2.0)
         || (new.published > Some(0.0) && delivered == 0)
         || (new.messages > Some(0) && !is_unchanged)
+}
+
+/// The broker has no counters for a queue until a message comes or goes.
+fn has_counters(row: &QueueRow) -> bool {
+    let figures = row.figures();
+    figures.published.is_some() || figures.deliveries.is_some()
+}
+
+fn is_within(at: Option<Instant>, span: Duration) -> bool {
+    at.is_some_and(|at| at.elapsed() < span)
 }
 
 fn is_parked(queue: &QueueFlow) -> bool {
@@ -112,7 +124,7 @@ impl Watchlist {
         queues: &[QueueFlow],
         suspects: impl Iterator<Item = QueueKey>,
     ) {
-        if (&round.moving, &round.filled) == (&Selection::All, &Selection::All) {
+        if !round.trusts_lists {
             self.audited_at = Some(Instant::now());
         }
         self.parked.clear();
@@ -133,13 +145,24 @@ impl Watchlist {
         }
     }
 
+    /// Every queue that can have anything in its samples, if a list no older than `list_age` shows which those are.
+    pub(super) fn audit(&self, list_age: Duration) -> Round {
+        if !is_within(self.listed_at, list_age) {
+            return Round::default();
+        }
+        Round {
+            moving: self.select(&|_, listed| has_counters(&listed.row)),
+            filled: self.select(&|_, listed| listed.row.figures().messages != Some(0)),
+            ..Round::default()
+        }
+    }
+
     pub(super) fn next_round(&self) -> Round {
-        let is_within = |at: Option<Instant>, span| at.is_some_and(|at| at.elapsed() < span);
         if !self.is_ready
             || !is_within(self.listed_at, LIST_AGE)
             || !is_within(self.audited_at, AUDIT)
         {
-            return Round::default();
+            return self.audit(LIST_AGE);
         }
         let kept = |key: &QueueKey, listed: &Listed| {
             self.parked.get(key).filter(|queue| {
@@ -147,6 +170,7 @@ impl Watchlist {
             })
         };
         Round {
+            trusts_lists: true,
             moving: self.select(&|_, listed| listed.moved_at.is_some()),
             filled: self.select(&|key, listed| {
                 listed.row.figures().messages != Some(0) && kept(key, listed).is_none()
@@ -282,5 +306,29 @@ mod tests {
         }
         tokio::time::advance(LIST_AGE).await;
         assert_eq!(watchlist.next_round().moving, Selection::All);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_single_list_rules_out_the_queues_that_never_had_a_message() {
+        let mut page = list(0, 4);
+        for row in page
+            .rows
+            .iter_mut()
+            .filter(|row| row.name.0.raw() != "orders")
+        {
+            row.count(QueueFigures {
+                deliveries: None,
+                ..row.figures()
+            });
+        }
+        let mut watchlist = Watchlist::default();
+        watchlist.note_list(&page);
+        let round = watchlist.next_round();
+        assert_eq!(
+            (round.moving, round.filled),
+            (named("(^orders)$"), named("(l)$"))
+        );
+        tokio::time::advance(LIST_AGE).await;
+        assert_eq!(watchlist.audit(LIST_AGE).filled, Selection::All);
     }
 }

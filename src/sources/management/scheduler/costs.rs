@@ -28,7 +28,7 @@ const MOST_STRETCH: u32 = 8;
 const LATENCY_MEMORY: Duration = Duration::from_secs(60);
 /// How long the cost of a list counts; the longest lists are read only every few minutes.
 const COST_MEMORY: Duration = Duration::from_mins(30);
-/// The list of one virtual host is heavy once it has taken this long.
+/// A part of a list is heavy once it has taken this long.
 const HEAVY: Duration = Duration::from_secs(1);
 /// After a list that took this long, the other members are asked first.
 const OVERLOADED: Duration = Duration::from_secs(10);
@@ -71,7 +71,8 @@ pub(crate) struct Costs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Extent {
     Cluster,
-    Vhost,
+    /// One virtual host, or the names that match a pattern.
+    Part,
 }
 
 /// `None` if `path` is no long list.
@@ -81,8 +82,9 @@ fn extent(path: &str) -> Option<Extent> {
         ["connections" | "channels", _name] => None,
         // The broker lists those of all virtual hosts, and then filters them.
         ["vhosts", _, "channels"] => Some(Extent::Cluster),
+        ["queues"] if path.contains("&name=") => Some(Extent::Part),
         [list] if LISTS.contains(list) => Some(Extent::Cluster),
-        [list, _vhost] if LISTS.contains(list) => Some(Extent::Vhost),
+        [list, _vhost] if LISTS.contains(list) => Some(Extent::Part),
         _ => None,
     }
 }

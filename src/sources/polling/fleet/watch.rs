@@ -291,6 +291,7 @@ impl Watch {
             let pace = match self.pace {
                 _ if !self.is_wanted(call) => Pace::Paused,
                 Pace::Running | Pace::Resting if is_watched => Pace::Eager,
+                Pace::Eager if !is_watched && kind != SourceKind::Queues => Pace::Running,
                 Pace::Resting
                     if self.shown.contains(&kind) && kind.spec().demand != Demand::Looking =>
                 {

@@ -19,13 +19,16 @@ pub(super) const SETTLED_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) const BACKOFF_CAP: Duration = Duration::from_secs(8);
 /// A source may use at most 1/`IDLE_SHARE` of the server's time.
 pub(super) const IDLE_SHARE: u32 = 20;
-/// The share of the brokers' samples, where `IDLE_SHARE` would pause them for too long.
+/// The share of the brokers' samples, and of a list that somebody is reading, where `IDLE_SHARE` would pause them for too long.
 const SAMPLES_SHARE: u32 = 5;
 /// A poll that took this long has met an overloaded host; a dead one fails sooner.
 const STRAINED: Duration = Duration::from_secs(8);
 const LONGEST_RESPITE: Duration = Duration::from_secs(30);
 /// Three times the most that a queue's statistics were measured to cost the broker.
 const PER_QUEUE: Duration = Duration::from_millis(1);
+
+/// The pause between lists of queues that somebody is reading.
+const WHILE_READ: Duration = Duration::from_millis(1500);
 
 /// When to poll next, measured from the start of the last poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -196,7 +199,7 @@ fn pause_after_answer(
         .max(cadence.resting.unwrap_or_default());
     Pause {
         least,
-        eager: eager_pause(kind, cadence, took, least).min(usual),
+        eager: eager_pause(answer, cadence, took, least).min(usual),
         usual,
         resting: (resting > usual).then_some(resting),
         after,
@@ -204,8 +207,13 @@ fn pause_after_answer(
 }
 
 /// The sources that only findings need show a repair within a third of their interval, if that is cheap.
-fn eager_pause(kind: SourceKind, cadence: Cadence, took: Duration, least: Duration) -> Duration {
-    if kind.spec().demand == Demand::Watchers {
+fn eager_pause(answer: &Payload, cadence: Cadence, took: Duration, least: Duration) -> Duration {
+    if answer
+        .try_as_queues_ref()
+        .is_some_and(|page| !page.is_long())
+    {
+        WHILE_READ.max(took.saturating_mul(SAMPLES_SHARE))
+    } else if SourceKind::from(answer).spec().demand == Demand::Watchers {
         (cadence.interval / 3)
             .max(took.saturating_mul(SAMPLES_SHARE))
             .max(Beat::LENGTH)

@@ -373,3 +373,13 @@ proptest! {
         prop_assert!(pause <= pause_after(CADENCE, &lost, failures + 1, roll, &Budget::default()).usual);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_list_that_is_read_takes_at_most_a_fifth_of_the_time() {
+    let mut bench = run_list([0, 0, 1, 0].map(|seconds| Act::List(1500, "running", seconds)));
+    bench.pace.send(Pace::Eager).unwrap();
+    // Begun at 0, 1.5, 3 and 8 s.
+    for seconds in [0, 1, 4, 8] {
+        assert_eq!(bench.next().await, (None, seconds));
+    }
+}
