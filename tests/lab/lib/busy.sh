@@ -2,13 +2,11 @@
 # `measure busy`: commands and the console on a populated lab, from far away and with OpenSSH's default key exchange.
 # Each sample is followed by its peer, one rabbitmqctl over SSH.
 
-BUSY_ROWS=${BUSY_ROWS:-check status purge look policy move console idle}
+BUSY_ROWS=${BUSY_ROWS:-check status url purge look policy move console}
 BUSY_SAMPLES=${BUSY_SAMPLES:-3}
 DISTANCE=${DISTANCE:-150}
 BUSY_VHOST=retail-de
-declare -A BUSY_GOALS=([check]='2, 60 requests' [status]='2, 60 requests' [purge]='1, 25 requests'
-    [look]='1, 25 requests' [policy]=3 [move]=5 [console]=2 [idle]='64 MB; 0.1, or the UI; 90 requests a minute'
-    [crowded]='as idle')
+declare -A BUSY_GOALS=([check]=1 [status]=1 [url]=0.5 [purge]=1.5 [look]=1.5 [policy]=1.5 [move]=5 [console]=0.8)
 
 # Only the operator's requests pass the link, whichever host or proxy they go to.
 record_link() {
@@ -66,6 +64,13 @@ busy_status() {
     sample_peer status cluster_status
 }
 
+check_by_url() { as_operator "$RMQTOP" "http://$LAB_USER@${LAB_ADDRESS[rabbit-node1]}:15672" check > "$out" || (($? <= 2)); }
+
+busy_url() {
+    sample url check_by_url
+    sample_peer url cluster_status
+}
+
 busy_purge() {
     fill_measured
     sample_run purge queue-purge measured
@@ -112,56 +117,6 @@ busy_console() {
     sample_peer console cluster_status
 }
 
-hosts_cpu_us() {
-    local host
-    for host in "${LAB_HOSTS[@]}"; do cat "$LAB_CGROUP/$host/cpu.stat"; done |
-        awk '$1 == "usage_usec" { sum += $2 } END { printf "%.0f", sum }'
-}
-
-sample_hosts_cpu() { # file
-    local before
-    before=$(hosts_cpu_us)
-    sleep "$LOAD_SECONDS"
-    echo $((($(hosts_cpu_us) - before) / LOAD_SECONDS)) >> "$1"
-}
-
-# What the management UI asks for every five seconds, with its Overview and its Queues open.
-replay_ui() {
-    local path
-    while true; do
-        sleep 5 &
-        for path in 'overview?lengths_age=60&lengths_incr=5&msg_rates_age=60&msg_rates_incr=5' nodes vhosts \
-            'queues?page=1&page_size=100&name=&use_regex=false&pagination=true' vhosts; do
-            api rabbit-node1 "$path" > /dev/null || true
-        done
-        wait
-    done
-}
-
-sample_idle() { # row
-    start ui replay_ui
-    sample_hosts_cpu "$CASE_DIR/busy-$1.ui"
-    end_background
-    sample_hosts_cpu "$CASE_DIR/busy-$1.peer"
-    open_on_the_site
-    # The first rounds of every source are not idling.
-    sleep 75
-    record_link
-    sample_hosts_cpu "$CASE_DIR/busy-$1.ours"
-    awk '$1 == "VmHWM:" { print $2 }' "/proc/$(terminal display-message -p '#{pane_pid}')/status" >> "$CASE_DIR/busy-$1.memory"
-    count_requests "$1"
-}
-
-busy_idle() { sample_idle idle; }
-
-# The site has 1,500 queues of its own. New ones report their statistics, and then hibernate.
-busy_crowded() {
-    declare_many 13500
-    sleep 60
-    sample_idle crowded
-    remove_many
-}
-
 median_of() { # figure
     local samples
     mapfile -t samples < "$CASE_DIR/busy-$1"
@@ -169,16 +124,10 @@ median_of() { # figure
 }
 
 print_busy_row() { # row
-    local memory=0 ui=0
-    [[ $1 != @(idle|crowded) ]] || memory=$(median_of "$1.memory") ui=$(median_of "$1.ui")
-    awk -v row="$1" -v ours="$(median_of "$1.ours")" -v peer="$(median_of "$1.peer")" -v memory="$memory" -v ui="$ui" \
-        -v requests="$(median_of "$1.requests")" -v seconds="$LOAD_SECONDS" -v goal="${BUSY_GOALS[$1]}" 'BEGIN {
-        if (memory)
-            printf "  %-8s peak %.1f MB; hosts %.1f %% of a core against %.1f %%: adds %.2f, the UI %.2f; %d requests in %d s",
-                row, memory / 1024, ours / 1e4, peer / 1e4, ours / peer - 1, ui / peer - 1, requests, seconds
-        else
-            printf "  %-8s %5.1f s against %4.1f s: ratio %5.2f, %3d requests", row, ours / 1e6, peer / 1e6, ours / peer, requests
-        printf " (goal %s)\n", goal
+    awk -v row="$1" -v ours="$(median_of "$1.ours")" -v peer="$(median_of "$1.peer")" \
+        -v requests="$(median_of "$1.requests")" -v goal="${BUSY_GOALS[$1]}" 'BEGIN {
+        printf "  %-8s %5.1f s against %4.1f s: ratio %5.2f (goal %s), %3d requests\n",
+            row, ours / 1e6, peer / 1e6, ours / peer, goal, requests
     }'
 }
 

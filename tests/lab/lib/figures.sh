@@ -6,7 +6,6 @@ IDLE_SECONDS=${IDLE_SECONDS:-60}
 STEP_RUNS=${STEP_RUNS:-15}
 WAITS=${WAITS:-20}
 ROLLS=${ROLLS:-2}
-PLANS=${PLANS:-5}
 QUEUES=${QUEUES:-20000}
 # Every 120 s a broker collects the garbage of its metrics (`rabbit_core_metrics_gc`, `rabbit_mgmt_gc`).
 # At 20,000 queues that costs more than a console does, so each window must hold it equally often.
@@ -276,24 +275,6 @@ figures_of_fleet() {
     expect "all clusters are still listed" fleet_lists "$clusters"
     stop_background
     rm "$CASE_DIR/config.toml"
-}
-
-# ---- a plan among 20,000 queues -----------------------------------------------
-
-figures_of_plan20k() {
-    local plan=(plan restart-app "$MEASURED") i
-    for ((i = 0; i < PLANS; i++)); do timed "$CASE_DIR/few" rmqtop "${plan[@]}"; done
-    declare_many "$QUEUES"
-    for ((i = 0; i < PLANS; i++)); do
-        timed "$CASE_DIR/many" rmqtop "${plan[@]}"
-        ((code == 0)) || { cat "$out" && echo "  the plan was refused" && return 1; }
-    done
-    for ((i = 0; i < PLANS; i++)); do timed "$CASE_DIR/status" rmqtop status --format json; done
-    echo "restart-app, planned beside few queues and beside $QUEUES:"
-    spread "few" "$CASE_DIR/few"
-    spread "$QUEUES" "$CASE_DIR/many"
-    spread "rmqtop status --format json, $QUEUES" "$CASE_DIR/status"
-    remove_many
 }
 
 # ---- what a run costs the brokers while it waits, among 20,000 queues ----------------

@@ -69,7 +69,7 @@ compare_moves() { # type
     mapfile -t ours < "$times-rmqtop"
     mapfile -t theirs < "$times-shovel"
     awk -v ours="$(median "${ours[@]}")" -v theirs="$(median "${theirs[@]}")" \
-        'BEGIN { printf "  %-46s %.2f (goal 1.5)\n", "ratio of the medians", ours / theirs }'
+        'BEGIN { printf "  %-46s %.2f (goal 1)\n", "ratio of the medians", ours / theirs }'
 }
 
 figures_of_move() {
