@@ -62,7 +62,9 @@ pub(super) fn harmless() -> Vec<String> {
 
 /// Whether `check` needs nothing from this reading on a healthy cluster.
 pub(super) fn is_spare(reading: &str) -> bool {
-    let path = reading.trim_start_matches("GET /api/");
+    let path = reading
+        .trim_start_matches("GET /")
+        .trim_start_matches("api/");
     listed("spare:")
         .iter()
         .any(|spare| match spare.strip_suffix('*') {

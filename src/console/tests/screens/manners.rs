@@ -378,8 +378,9 @@ fn plan_can_be_closed_reopened_and_undone() {
         undo: Some(Box::new(Action::StartCluster)),
         ..plan()
     };
-    for keys in ["2 shift-g a enter", "esc 6 ctrl-p"] {
-        let effects = stage.press(keys);
+    for (way, key) in [("2 shift-g a", "enter"), ("esc 3", "ctrl-p")] {
+        stage.press(way);
+        let effects = stage.press(key);
         assert!(matches!(&effects[..], [Effect::Plan { action, .. }] if *action == plan.action));
         stage.update(answered(asked(&effects).ticket, Ok(plan.clone())));
     }
