@@ -378,7 +378,7 @@ fn plan_can_be_closed_reopened_and_undone() {
         undo: Some(Box::new(Action::StartCluster)),
         ..plan()
     };
-    for (way, key) in [("2 shift-g a", "enter"), ("esc 3", "ctrl-p")] {
+    for (way, key) in [("2 shift-g a", "enter"), ("esc 1", "ctrl-p")] {
         stage.press(way);
         let effects = stage.press(key);
         assert!(matches!(&effects[..], [Effect::Plan { action, .. }] if *action == plan.action));
