@@ -269,7 +269,7 @@ const WITHOUT_CLUSTER: [(&str, &str); 13] = [
     ("diagnosis/rules/front/outage.rs", "shows the lines"),
     ("commands/shell/argv.rs", "command.starts_with"),
     ("diagnosis/lint/rules.rs", "after each upgrade, by name"),
-    ("runbooks/documents/export.rs", "shows the commands in full"),
+    ("runbooks/documents/plan.rs", "shows the commands in full"),
     ("console/terminal/modes.rs", "work without one"),
     ("console/dialogs/form/view.rs", "rmqtop run …"),
 ];

@@ -441,11 +441,6 @@ impl App {
         self.notice.as_ref().filter(|notice| notice.is_shown(now))
     }
 
-    /// The number of observations held back while the screen is paused.
-    pub fn held_back(&self) -> usize {
-        self.held.len()
-    }
-
     /// Whether the console may change the cluster.
     pub fn may_change(&self) -> bool {
         self.setup.mode == Mode::Operate

@@ -6,6 +6,7 @@
 mod audit;
 pub mod copy;
 pub(crate) mod expected;
+mod format;
 mod migrate;
 pub mod procedure;
 mod reader;
@@ -16,6 +17,7 @@ pub(crate) mod state_dir;
 pub use audit::Audit;
 pub use reader::oversized;
 
+use format::StoredEvent;
 use reader::load;
 use reserve::Reserve;
 use rmqtop_model::{Looked, Ordered, RunId, Shown, Tapped};
@@ -65,7 +67,7 @@ pub enum JournalError {
         /// Counted from 1.
         line: usize,
         /// What is wrong with it.
-        why: String,
+        why: Damage,
     },
     /// There is no such run.
     #[error("find the run {run}: there is no journal of it")]
@@ -73,6 +75,23 @@ pub enum JournalError {
         /// Which run.
         run: RunId,
     },
+}
+
+/// What is wrong with a line of a journal.
+#[derive(Debug, thiserror::Error)]
+pub enum Damage {
+    #[error(transparent)]
+    Syntax(#[from] serde_json::Error),
+    #[error("its number is {found}, not {expected}")]
+    OutOfOrder { found: u64, expected: u64 },
+    #[error("its length or checksum is wrong")]
+    Checksum,
+    #[error("it belongs to run {0}")]
+    OtherRun(RunId),
+    #[error("the journal does not begin with a plan")]
+    NoPlan,
+    #[error("the journal does not begin with a procedure")]
+    NoProcedure,
 }
 
 /// A run without any event never began, and leaves no empty journal.
@@ -169,7 +188,7 @@ impl Journal {
         };
         let (events, _tail) = parse(&bytes).map_err(damaged)?;
         if events.is_empty() {
-            return Err(damaged((1, "it contains no plan".to_owned())));
+            return Err(damaged((1, Damage::NoPlan)));
         }
         let open = || -> io::Result<(File, Option<Shown>, Reserve)> {
             let whole = whole_prefix(&bytes, events.len());
@@ -305,7 +324,8 @@ pub fn path_of(state: &StateDir, run: &RunId) -> PathBuf {
 }
 
 fn line(seq: u64, event: &RunEvent) -> serde_json::Result<String> {
-    Ok(frame(seq, &serde_json::to_string(event)?))
+    let stored = StoredEvent::from(event.clone());
+    Ok(frame(seq, &serde_json::to_string(&stored)?))
 }
 
 fn frame(seq: u64, text: &str) -> String {
@@ -385,7 +405,7 @@ pub fn record(state: &StateDir, run: &RunId) -> Result<RunRecord, JournalError> 
     RunRecord::fold(&events).ok_or_else(|| JournalError::Damaged {
         path: path_of(state, run),
         line: 1,
-        why: "it does not begin with a plan".to_owned(),
+        why: Damage::NoPlan,
     })
 }
 
@@ -400,7 +420,7 @@ struct Line<'a> {
 }
 
 /// Only a last line without its line end may be incomplete; any other fault is damage.
-fn parse(bytes: &[u8]) -> Result<(Vec<RunEvent>, Tail), (usize, String)> {
+fn parse(bytes: &[u8]) -> Result<(Vec<RunEvent>, Tail), (usize, Damage)> {
     let mut events: Vec<RunEvent> = Vec::new();
     for (index, text) in bytes.split_inclusive(|byte| *byte == b'\n').enumerate() {
         let whole = text.ends_with(b"\n");
@@ -414,25 +434,35 @@ fn parse(bytes: &[u8]) -> Result<(Vec<RunEvent>, Tail), (usize, String)> {
 }
 
 /// The event's own text.
-fn unframe(seq: u64, text: &[u8]) -> Result<&str, String> {
-    let line: Line<'_> = serde_json::from_slice(text).map_err(|error| error.to_string())?;
+fn unframe(seq: u64, text: &[u8]) -> Result<&str, Damage> {
+    let line: Line<'_> = serde_json::from_slice(text)?;
     let body = line.event.get();
     if line.seq != seq {
-        return Err(format!("its number is {}, not {seq}", line.seq));
+        return Err(Damage::OutOfOrder {
+            found: line.seq,
+            expected: seq,
+        });
     }
     if line.len != body.len() || line.crc32 != format!("{:08x}", crc32(body.as_bytes())) {
-        return Err("its length or checksum is wrong".to_owned());
+        return Err(Damage::Checksum);
     }
     Ok(body)
 }
 
-fn parse_line(seq: u64, text: &[u8], first: Option<&RunEvent>) -> Result<RunEvent, String> {
-    let event = migrate::read(unframe(seq, text)?).map_err(|error| error.to_string())?;
+/// Parses the text of an event, as any release wrote it.
+pub fn parse_event(text: &str) -> serde_json::Result<RunEvent> {
+    let stored: StoredEvent = match serde_json::from_str(text) {
+        Ok(stored) => stored,
+        Err(_) => serde_json::from_value(migrate::to_current(serde_json::from_str(text)?))?,
+    };
+    Ok(stored.into())
+}
+
+fn parse_line(seq: u64, text: &[u8], first: Option<&RunEvent>) -> Result<RunEvent, Damage> {
+    let event = parse_event(unframe(seq, text)?)?;
     match first {
-        Some(first) if first.run != event.run => Err(format!("it belongs to run {}", event.run)),
-        None if !matches!(event.what, RunEventKind::Announced { .. }) => {
-            Err("the first line contains no plan".to_owned())
-        }
+        Some(first) if first.run != event.run => Err(Damage::OtherRun(event.run)),
+        None if !matches!(event.what, RunEventKind::Announced { .. }) => Err(Damage::NoPlan),
         _ => Ok(event),
     }
 }

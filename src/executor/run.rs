@@ -397,7 +397,7 @@ impl Run<'_> {
         let durability = match what {
             RunEventKind::Announced { .. }
             | RunEventKind::Resumed { .. }
-            | RunEventKind::Amended(_)
+            | RunEventKind::Amended { .. }
             | RunEventKind::Abandoned { .. }
             | RunEventKind::Sending { .. }
             | RunEventKind::Shortfall { .. }

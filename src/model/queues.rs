@@ -172,22 +172,6 @@ pub fn trouble(row: &QueueRow) -> Option<QueueTrouble> {
     }
 }
 
-/// Reads the names of queues where older journals have a single one.
-pub fn one_or_several<'de, D: serde::Deserializer<'de>>(
-    from: D,
-) -> Result<Vec<QueueName>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Names {
-        One(QueueName),
-        Several(Vec<QueueName>),
-    }
-    Ok(match Names::deserialize(from)? {
-        Names::One(name) => vec![name],
-        Names::Several(names) => names,
-    })
-}
-
 /// Whether nothing is wrong with the queue or its replicas.
 pub fn is_well(row: &QueueRow) -> bool {
     trouble(row).is_none() && !is_unsynchronised(row)

@@ -4,10 +4,10 @@
 //! any byte except CR and LF). Nothing here draws; nothing else in the crate escapes.
 
 pub(crate) mod aim;
+pub(crate) mod document;
 pub mod escape;
 pub mod filter;
 pub mod format;
-pub(crate) mod markdown;
 pub mod secrets;
 pub mod values;
 pub(crate) mod withheld;

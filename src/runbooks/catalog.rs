@@ -44,7 +44,6 @@ use node::{alarm_relief, cookie_align, join, leave, node_type, start_stop, wipe}
 use replicas::{mirror, quorum, replica_repair};
 use rmqtop_commands::ServerState;
 use rmqtop_forecast::QueueAdvice;
-use rmqtop_model::queues::one_or_several;
 use rmqtop_model::{
     AlarmLimit, ClusterName, DeleteCondition, Failing, Front, HaproxyName, HostName, LimitOwner,
     NodeName, NodeType, PolicyName, PolicyRule, QueueName, ReleaseSeries, RunId, Shown, Start,
@@ -148,7 +147,6 @@ runbooks! { asked, consent, fence;
         /// The vhost of their queues.
         vhost: VhostName,
         /// The queues that hold them.
-        #[serde(alias = "queue", deserialize_with = "one_or_several")]
         queues: Vec<QueueName>,
         /// Where the messages are republished.
         into: ReplayInto,
@@ -167,7 +165,6 @@ runbooks! { asked, consent, fence;
         /// The vhost of all queues.
         vhost: VhostName,
         /// The queues that hold them.
-        #[serde(alias = "queue", deserialize_with = "one_or_several")]
         queues: Vec<QueueName>,
         to: QueueName,
         #[serde(flatten)]
@@ -186,7 +183,6 @@ runbooks! { asked, consent, fence;
     /// Deletes the messages that are ready in queues.
     QueuePurge {
         vhost: VhostName,
-        #[serde(alias = "queue", deserialize_with = "one_or_several")]
         queues: Vec<QueueName>,
         #[serde(flatten)]
         removal: Removal,
@@ -195,7 +191,6 @@ runbooks! { asked, consent, fence;
     /// Deletes queues with their messages and bindings.
     QueueDelete {
         vhost: VhostName,
-        #[serde(alias = "queue", deserialize_with = "one_or_several")]
         queues: Vec<QueueName>,
         /// Only if all of these hold.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]

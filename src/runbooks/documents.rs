@@ -1,7 +1,10 @@
 //! Plans and runs as text, Markdown, JSON, shell scripts and charts.
 
 mod drill_chart;
-pub mod export;
+pub mod json;
+mod plan;
 pub mod run_report;
+pub mod script;
 pub mod summary;
-mod written;
+
+pub use plan::{Repeats, plan, refusal};

@@ -36,10 +36,11 @@ pub use conditions::question::{Needs, Question};
 pub use conditions::requirements::Requirements;
 pub use conditions::rights::Programs;
 pub use conditions::startability::{Objection, Stopped, Transition};
-pub use documents::export::{Repeats, Ways};
+pub use documents::Repeats;
+pub use documents::script::Ways;
 pub use documents::summary::{Summary, SummaryLine, Topic};
 pub use effects::boot::{Boot, Imports};
-pub use effects::effect::Effect;
+pub use effects::effect::{Effect, Weight};
 pub use effects::late_losses::{LateLosses, LossBaseline};
 pub use effects::survey::{FailedReading, Gaps, Survey};
 pub use plan::difference::Difference;
@@ -48,9 +49,7 @@ pub use plan::fingerprint::Basis;
 pub use plan::remainder::{Method, Remainder};
 pub use plan::target::Asked;
 pub use plan::{Capture, Drill, Plan, Preflight, Step, Verdict};
-pub use record::event::{
-    Amendment, Noticed, RunEvent, RunEventKind, RunOutcome, Shortfall, StepOutcome,
-};
+pub use record::event::{Noticed, RunEvent, RunEventKind, RunOutcome, Shortfall, StepOutcome};
 pub use record::offer::{InputFile, Origin, PlanOffer, PlanRequest, Resumption};
 pub use record::procedure::dialogue::{
     News, Order, Outline, ProcedureFile, ProcedureRequest, Reply,

@@ -12,6 +12,7 @@ pub(crate) mod target;
 use crate::action::{Action, Harm};
 use crate::conditions::checks::{CONNECTIONS, HOSTS_LOCKED, LOSS_ACCEPTED, VIP};
 use crate::conditions::question::Question;
+use crate::effects::effect::Effect;
 use rmqtop_commands::{
     AmqpAddress, Argv, Change, CtlVerb, MessageCall, MessageMove, Migration, Outlet, QueuesVerb,
     ServerState, UpgradeVerb,
@@ -22,7 +23,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 /// What will be done, why it may be done, and how each step is verified.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Plan {
     /// The requested action.
     pub action: Action,
@@ -35,27 +36,28 @@ pub struct Plan {
     pub basis: Vec<String>,
     /// Checks made before the plan was offered.
     pub preflight: Vec<Preflight>,
-    /// What will be lost or unavailable, in sentences; empty only if nothing is.
-    pub blast_radius: Vec<String>,
-    /// What its steps cost; after a resume, the remaining ones. Journals up to 0.4.0 lack it.
-    #[serde(default, rename = "harm", skip_serializing_if = "Option::is_none")]
+    /// What will be lost, unavailable or different. JSON has their sentences.
+    #[serde(rename = "blast_radius")]
+    pub effects: Vec<Effect>,
+    /// What its steps cost; after a resume, the remaining ones. A draft lacks it, and so do old journals.
+    #[serde(rename = "harm", skip_serializing_if = "Option::is_none")]
     pub assessed: Option<Harm>,
     /// The steps, in order.
     pub steps: Vec<Step>,
     /// What a stop of the whole cluster stores in the journal for its start.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub stop: Option<WholeStop>,
     /// The nodes whose definitions are copied to this machine before anything is sent.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub definitions: Vec<NodeName>,
     /// The measurements to take during a drill.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub drill: Option<Drill>,
     /// The action that restores the previous state, if a single one can.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub undo: Option<Box<Action>>,
     /// Lines for the operator, shown once the run has succeeded.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub closing: Vec<String>,
 }
 
@@ -87,6 +89,11 @@ pub struct Capture {
 }
 
 impl Plan {
+    /// The sentences of its effects.
+    pub fn blast_radius(&self) -> Vec<String> {
+        self.effects.iter().map(ToString::to_string).collect()
+    }
+
     /// What it costs. Until it is assessed, that is the usual harm of its action.
     pub fn harm(&self) -> Harm {
         match self.assessed {
@@ -250,6 +257,19 @@ pub enum Verdict {
     NotApplicable,
     /// The check fails or is undecided, but does not block the plan; the operator sees a warning.
     Warning,
+}
+
+impl Verdict {
+    /// A word, so that the verdict never depends on colour alone.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Failed => "FAILED",
+            Self::CannotTell => "CANNOT TELL",
+            Self::NotApplicable => "not applicable",
+            Self::Warning => "warning",
+        }
+    }
 }
 
 /// One step.

@@ -208,7 +208,7 @@ impl<'a> Target<'a> {
 
     /// Must hold right before something is removed from the cluster.
     pub(crate) fn may_go(self) -> Vec<Question> {
-        let again = STOPPING.iter().filter_map(|(_, again)| again(self));
+        let again = STOPPING.iter().filter_map(|check| check.question(self));
         // A node in maintenance mode cannot be queried, but the others report that it has no
         // leaders.
         let drained = self.draining().then(|| self.drained());

@@ -34,7 +34,7 @@ fn rolling_restart() -> Action {
 }
 
 fn says(plan: &Plan, words: &str) -> bool {
-    plan.blast_radius.iter().any(|line| line.contains(words))
+    plan.blast_radius().iter().any(|line| line.contains(words))
 }
 
 async fn refusing_checks(demo: &Demo, action: &Action) -> Vec<String> {

@@ -183,7 +183,7 @@ async fn a_colleague_sees_an_interrupted_run_as_one_finding_and_finishes_it() {
         .unwrap();
     assert!(
         other
-            .blast_radius
+            .blast_radius()
             .iter()
             .any(|effect| effect.contains("stays unfinished"))
     );

@@ -56,7 +56,7 @@ fn checks(preflight: &[Preflight]) -> String {
 
 fn describe(plan: &Plan) -> String {
     let mut text = format!("harm: {:?}\n{}", plan.harm(), checks(&plan.preflight));
-    for effect in &plan.blast_radius {
+    for effect in &plan.blast_radius() {
         // It comes and goes as messages arrive between two readings.
         if !effect.starts_with("it takes the first ones") {
             writeln!(text, "  {}", steady(effect)).unwrap();

@@ -169,7 +169,7 @@ async fn a_filtered_port_is_greeted_from_another_host_and_never_awaited() {
     let blind = engine.plan(&action).await.unwrap();
     let verdicts = |plan: &Plan| Vec::from_iter(plan.preflight.iter().map(|check| check.verdict));
     assert_eq!(verdicts(&blind), verdicts(&usual));
-    assert_eq!(blind.blast_radius.len(), usual.blast_radius.len() + 1);
+    assert_eq!(blind.blast_radius().len(), usual.blast_radius().len() + 1);
     assert_eq!(finish(start(&engine, blind)).await.0, RunOutcome::Done);
 }
 

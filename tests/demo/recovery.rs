@@ -106,7 +106,7 @@ async fn a_running_survivor_on_mnesia_keeps_its_queues(
     assert!(refusal.advice().unwrap().contains("--fenced"));
     let plan = recover_fenced(&demo).await;
     if release == Release::R310 {
-        assert!(plan.blast_radius.concat().contains("cannot force them"));
+        assert!(plan.blast_radius().concat().contains("cannot force them"));
         assert_eq!(quorum_queues(&demo), (all, 0));
         assert!(advises(finding(&demo, "Q17").await, "rejoin"));
     } else {

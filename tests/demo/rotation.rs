@@ -70,7 +70,7 @@ async fn only_a_kept_state_survives_a_reload() {
 
     let ready = set(both, "ready", ServerManner::Runtime);
     let plan = demo.engine().plan(&ready).await.unwrap();
-    assert!(plan.blast_radius[1].contains("may undo it"), "{plan:#?}");
+    assert!(plan.blast_radius()[1].contains("may undo it"), "{plan:#?}");
     done(&demo, set(both, "ready", ServerManner::Keep)).await;
     assert_eq!(file(&demo), before);
 }

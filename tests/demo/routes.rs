@@ -22,7 +22,7 @@ async fn effects(demo: &Demo, action: &Action) -> String {
         .plan(action)
         .await
         .unwrap()
-        .blast_radius
+        .blast_radius()
         .join("\n")
 }
 

@@ -106,7 +106,7 @@ async fn the_upgrade_path_to_a_newer_release_is_shown(
     );
     assert!(plan.is_advice() && plan.steps.is_empty());
     let last = "upgrade to the latest 4.4, with Erlang 27 to 29";
-    assert!(plan.blast_radius.contains(&last.to_owned()), "{plan:#?}");
+    assert!(plan.blast_radius().contains(&last.to_owned()), "{plan:#?}");
 }
 
 /// Whichever side is trusted, the members on the other side restart, and all agree again.

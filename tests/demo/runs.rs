@@ -6,11 +6,12 @@ use rmqtop_cli::Demo;
 use rmqtop_cli::commands::status::look;
 use rmqtop_commands::{Confirmation, Execute};
 use rmqtop_executor::journal;
+use rmqtop_model::DocumentFormat;
 use rmqtop_model::{
     ApplyTo, Definition, Failing, Front, HaproxyName, HostName, Mode, NodeName, NodeType,
     PolicyName, PolicyRule, RunId, Shown, VhostName,
 };
-use rmqtop_runbooks::documents::export;
+use rmqtop_runbooks::documents;
 use rmqtop_runbooks::guard::needs;
 use rmqtop_runbooks::{
     Action, Noticed, Plan, Refusal, RestartManner, RunEvent, RunEventKind, RunOutcome, RunRecord,
@@ -59,7 +60,10 @@ pub(crate) async fn execute(demo: &Demo, plan: Plan) -> (Plan, Vec<RunEvent>) {
 pub(crate) async fn done(demo: &Demo, action: Action) -> Vec<String> {
     let events = match run(demo, &action).await {
         Ok((_, events)) => events,
-        Err(refusal) => panic!("{action}: {}", export::refusal_text(&refusal)),
+        Err(refusal) => panic!(
+            "{action}: {}",
+            documents::refusal(&refusal, DocumentFormat::Text)
+        ),
     };
     let (mut sent, mut end) = (Vec::new(), None);
     for event in events {

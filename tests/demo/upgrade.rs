@@ -4,7 +4,7 @@ use crate::begin;
 use crate::runs::{again, done};
 use rmqtop_executor::{Audit, Durability, Journal};
 use rmqtop_model::VhostName;
-use rmqtop_runbooks::{Action, Harm, RunEvent};
+use rmqtop_runbooks::{Action, Harm};
 use rmqtop_simulator::{Release, Scenario};
 use rmqtop_testkit::planning::Planning;
 use serde_json::json;
@@ -143,7 +143,7 @@ async fn a_migration_is_undone_from_its_journal() {
     let (_, events) = crate::runs::run(&demo, &migrate(true, true)).await.unwrap();
     let undo = migration_with("undo", &events[0].run.0);
     let plan = demo.engine().plan(&undo).await.unwrap();
-    let effects = plan.blast_radius.join("\n");
+    let effects = plan.blast_radius().join("\n");
     assert!(
         effects.contains("become classic queues") && effects.contains("one copy"),
         "{effects}"
@@ -151,7 +151,7 @@ async fn a_migration_is_undone_from_its_journal() {
     done(&demo, undo.clone()).await;
     again(&demo, undo).await;
     let plan = demo.engine().plan(&migrate(true, true)).await.unwrap();
-    assert!(plan.blast_radius[0].contains("become quorum queues"));
+    assert!(plan.blast_radius()[0].contains("become quorum queues"));
     let refusal = demo
         .engine()
         .plan(&migration_with("undo", "20200101-000000-0000"))
@@ -169,9 +169,9 @@ async fn ready_only_lists_the_queues_that_it_leaves_out() {
         .unwrap();
     assert!(plan.steps.is_empty());
     assert!(
-        plan.blast_radius[1].starts_with("left out: "),
+        plan.blast_radius()[1].starts_with("left out: "),
         "{:?}",
-        plan.blast_radius
+        plan.blast_radius()
     );
 }
 
@@ -191,7 +191,7 @@ async fn a_journal_without_the_originals_is_not_undone() {
             queue.as_object_mut().unwrap().remove("original");
         }
     }
-    let announced: RunEvent = serde_json::from_value(announced).unwrap();
+    let announced = rmqtop_executor::journal::parse_event(&announced.to_string()).unwrap();
     let state = demo.engine().state.open().unwrap();
     let mut journal = Journal::create(&state, &announced.run).unwrap();
     journal.append(&announced, Durability::Synced).unwrap();

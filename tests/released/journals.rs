@@ -2,7 +2,7 @@
 //! resumed.
 
 use crate::{Home, RELEASES, cluster, files_in, text_of, written};
-use rmqtop_commands::Change;
+use rmqtop_commands::{ApiCall, Change};
 use rmqtop_executor::{HostRuns, Tail, journal};
 use rmqtop_model::Aim;
 use rmqtop_model::{QueueType, ServiceName};
@@ -54,6 +54,17 @@ pub(super) fn lost(was: &Value, is: &Value) -> Option<String> {
             Some("balancers-spare" | "server-spared")
         )
     };
+    // `a_migrated_call_is_the_request_that_was_sent` covers the calls that became requests.
+    let former_calls = [
+        "start_vhost",
+        "restart_shovel",
+        "restart_link",
+        "limit_connections",
+        "enable_flag",
+    ];
+    if former_calls.iter().any(|name| was[name].is_object()) && is["request"].is_object() {
+        return None;
+    }
     match (was, is) {
         (Value::Object(was), _) => was
             .iter()
@@ -301,4 +312,24 @@ fn every_check_of_an_old_plan_is_explained() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_migrated_call_is_the_request_that_was_sent() {
+    let mut compared = 0;
+    for (name, journal) in all() {
+        let record = RunRecord::fold(&events(&journal)).unwrap();
+        for (step, planned) in record.steps.iter().zip(&record.plan.steps) {
+            if let Some(Change::Api {
+                call: ApiCall::Request(_),
+                ..
+            }) = &planned.change
+                && let Some(sent) = &step.command
+            {
+                assert_eq!(*sent, planned.argv().unwrap().to_string(), "{name}");
+                compared += 1;
+            }
+        }
+    }
+    assert!(compared >= 9, "{compared}");
 }

@@ -126,35 +126,43 @@ pub fn plan() -> Plan {
         fingerprint: "f1".to_owned(),
         basis: Vec::new(),
         assessed: None,
-        preflight: vec![
-            check("P1", "rabbit@rabbit-node3 is a member and runs", Verdict::Passed, &[]),
-            check("P2", "version and metadata store are known", Verdict::Passed, &[]),
-            check("P4", "every other member runs", Verdict::Passed, &[]),
-            check("P5", "no quorum is lost while it is stopped", Verdict::Passed, &[]),
-            check(
-                "P6",
-                "no queue becomes unavailable",
-                Verdict::Warning,
-                &["14 classic queues have their only copy on rabbit@rabbit-node3"],
+        preflight: checks(),
+        effects: vec![
+            unranked(
+                "14 queues with a single copy on rabbit@rabbit-node3 cannot be used while its app is stopped: 9 120 messages.",
             ),
-            check("P9", "no alarm is in force", Verdict::Passed, &[]),
-            check("P11", "another server takes clients on every load balancer", Verdict::Passed, &[]),
-        ],
-        blast_radius: vec![
-            "14 queues with a single copy on rabbit@rabbit-node3 cannot be used while its app is stopped: 9 120 messages.".to_owned(),
-            "13 client connections to rabbit@rabbit-node3 close; clients that reconnect reach the other two nodes.".to_owned(),
+            unranked(
+                "13 client connections to rabbit@rabbit-node3 close; clients that reconnect reach the other two nodes.",
+            ),
         ],
         steps: vec![
-            step("stop-app", "stop the RabbitMQ application", CtlVerb::StopApp, NodeState::AppStopped),
-            step("start-app", "start the RabbitMQ application", CtlVerb::StartApp, NodeState::Running),
+            step(
+                "stop-app",
+                "stop the RabbitMQ application",
+                CtlVerb::StopApp,
+                NodeState::AppStopped,
+            ),
+            step(
+                "start-app",
+                "start the RabbitMQ application",
+                CtlVerb::StartApp,
+                NodeState::Running,
+            ),
             Step {
                 change: None,
-                ..step("settle", "wait until the load balancers send it clients", CtlVerb::StartApp, NodeState::Running)
+                ..step(
+                    "settle",
+                    "wait until the load balancers send it clients",
+                    CtlVerb::StartApp,
+                    NodeState::Running,
+                )
             },
         ],
         stop: None,
         definitions: Vec::new(),
-        drill: None, undo: None, closing: Vec::new(),
+        drill: None,
+        undo: None,
+        closing: Vec::new(),
     }
 }
 
@@ -237,4 +245,45 @@ pub fn run_events(count: usize) -> Vec<RunEvent> {
             what,
         })
         .collect()
+}
+
+fn unranked(sentence: &str) -> rmqtop_runbooks::Effect {
+    rmqtop_runbooks::Effect::new(rmqtop_runbooks::Weight::Unranked, sentence)
+}
+
+fn checks() -> Vec<Preflight> {
+    vec![
+        check(
+            "P1",
+            "rabbit@rabbit-node3 is a member and runs",
+            Verdict::Passed,
+            &[],
+        ),
+        check(
+            "P2",
+            "version and metadata store are known",
+            Verdict::Passed,
+            &[],
+        ),
+        check("P4", "every other member runs", Verdict::Passed, &[]),
+        check(
+            "P5",
+            "no quorum is lost while it is stopped",
+            Verdict::Passed,
+            &[],
+        ),
+        check(
+            "P6",
+            "no queue becomes unavailable",
+            Verdict::Warning,
+            &["14 classic queues have their only copy on rabbit@rabbit-node3"],
+        ),
+        check("P9", "no alarm is in force", Verdict::Passed, &[]),
+        check(
+            "P11",
+            "another server takes clients on every load balancer",
+            Verdict::Passed,
+            &[],
+        ),
+    ]
 }

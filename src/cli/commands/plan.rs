@@ -9,7 +9,8 @@ use rmqtop_console::SummaryRow;
 use rmqtop_console::widgets::summary::GUTTER;
 use rmqtop_console::widgets::summary::{fitted, short};
 use rmqtop_diagnosis::Severity;
-use rmqtop_runbooks::documents::{export, summary};
+use rmqtop_model::DocumentFormat;
+use rmqtop_runbooks::documents::{self, summary};
 use rmqtop_runbooks::{Proposal, Refusal, Repeats, Topic, Ways};
 use std::io::IsTerminal;
 
@@ -65,9 +66,11 @@ pub(super) fn print_for_reader(
         Err(refusal) => {
             let text = match format {
                 PlanFormat::Text if is_short => summary::refusal(refusal),
-                PlanFormat::Text | PlanFormat::Sh => export::refusal_text(refusal),
-                PlanFormat::Json => export::refusal_json(refusal)?,
-                PlanFormat::Markdown => export::refusal_markdown(refusal),
+                PlanFormat::Text | PlanFormat::Sh => {
+                    documents::refusal(refusal, DocumentFormat::Text)
+                }
+                PlanFormat::Json => documents::json::refusal(refusal)?,
+                PlanFormat::Markdown => documents::refusal(refusal, DocumentFormat::Markdown),
             };
             if format == PlanFormat::Sh {
                 output::say(text.trim_end());
@@ -79,11 +82,15 @@ pub(super) fn print_for_reader(
     };
     let text = match format {
         PlanFormat::Text if is_short => return Ok(print_summary(proposal, out).map(|()| 0)?),
-        PlanFormat::Text if is_verbose => export::plan_text(&proposal.plan, Repeats::Whole),
-        PlanFormat::Text => export::plan_text(&proposal.plan, Repeats::Folded),
-        PlanFormat::Json => export::plan_json(&proposal.plan)?,
-        PlanFormat::Markdown => export::plan_markdown(&proposal.plan),
-        PlanFormat::Sh => export::plan_script(
+        PlanFormat::Text if is_verbose => {
+            documents::plan(&proposal.plan, DocumentFormat::Text, Repeats::Whole)
+        }
+        PlanFormat::Text => documents::plan(&proposal.plan, DocumentFormat::Text, Repeats::Folded),
+        PlanFormat::Json => documents::json::plan(&proposal.plan)?,
+        PlanFormat::Markdown => {
+            documents::plan(&proposal.plan, DocumentFormat::Markdown, Repeats::Whole)
+        }
+        PlanFormat::Sh => documents::script::for_plan(
             &proposal.plan,
             ways(cluster),
             &out.about(&cluster.name).aim(),

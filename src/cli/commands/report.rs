@@ -19,7 +19,9 @@ use rmqtop_diagnosis::Finding;
 use rmqtop_diagnosis::rules::flow::coverage;
 use rmqtop_executor::{StateDir, journal};
 use rmqtop_model::text::format;
-use rmqtop_model::{Markdown, Markup, Mode, Moment, ReadOnly, Rmqtop, Without, clock, input};
+use rmqtop_model::{
+    Document, DocumentFormat, Markup, Mode, Moment, ReadOnly, Rmqtop, Without, clock, input,
+};
 use rmqtop_runbooks::RunRecord;
 use std::io::Write;
 use std::path::PathBuf;
@@ -96,16 +98,15 @@ pub(super) fn of_console(app: &App, now: Moment) -> String {
     document.into_text()
 }
 
-fn new_report(app: &App, now: Moment) -> Markdown {
+fn new_report(app: &App, now: Moment) -> Document {
     let taken = now.wall.to_zoned_datetime(app.setup.zone.clone());
-    Markdown::new(format!(
-        "{}, {}",
-        app.setup.cluster,
-        taken.strftime("%F %T %Z")
-    ))
+    Document::titled(
+        DocumentFormat::Markdown,
+        &format!("{}, {}", app.setup.cluster, taken.strftime("%F %T %Z")),
+    )
 }
 
-fn write_findings(document: &mut Markdown, app: &App, findings: &[Finding], now: Moment) {
+fn write_findings(document: &mut Document, app: &App, findings: &[Finding], now: Moment) {
     document.section("Findings");
     if findings.iter().all(Finding::is_note) {
         document.paragraph(match coverage::growing_backlog(&app.model, now) {
@@ -125,7 +126,7 @@ fn write_findings(document: &mut Markdown, app: &App, findings: &[Finding], now:
     }
 }
 
-fn write_finding(document: &mut Markdown, app: &App, finding: &Finding) {
+fn write_finding(document: &mut Document, app: &App, finding: &Finding) {
     let report = finding.report();
     let since = match report.first_seen {
         Some(at) => format!(", since {}", time(app, at)),
@@ -149,7 +150,7 @@ fn write_finding(document: &mut Markdown, app: &App, finding: &Finding) {
     }
 }
 
-fn write_state(document: &mut Markdown, app: &App, now: Moment) {
+fn write_state(document: &mut Document, app: &App, now: Moment) {
     let model = &app.model;
     let totals = model.figures(now);
     document.section("State");
@@ -177,7 +178,7 @@ fn write_state(document: &mut Markdown, app: &App, now: Moment) {
     write_queues(document, app);
 }
 
-fn write_nodes(document: &mut Markdown, app: &App, now: Moment) {
+fn write_nodes(document: &mut Document, app: &App, now: Moment) {
     let mut rows = Vec::new();
     for node in app.model.nodes(now) {
         rows.push([
@@ -194,7 +195,7 @@ fn write_nodes(document: &mut Markdown, app: &App, now: Moment) {
     document.table_or(headings, rows, "No node is known.");
 }
 
-fn write_queues(document: &mut Markdown, app: &App) {
+fn write_queues(document: &mut Document, app: &App) {
     let mut rows = Vec::new();
     for line in app.leading_queues().take(QUEUES) {
         let figures = line.row.figures();
@@ -216,7 +217,7 @@ fn write_queues(document: &mut Markdown, app: &App) {
 }
 
 fn write_runs<'a>(
-    document: &mut Markdown,
+    document: &mut Document,
     app: &App,
     runs: impl Iterator<Item = &'a RunRecord>,
     now: Moment,
@@ -254,7 +255,7 @@ fn write_runs<'a>(
     );
 }
 
-fn write_timeline(document: &mut Markdown, app: &App) {
+fn write_timeline(document: &mut Document, app: &App) {
     let entries = app.changes.entries();
     let changes = entries.filter(|entry| !matches!(entry.what, Event::Run { .. }));
     let mut rows = Vec::new();

@@ -11,9 +11,9 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use rmqtop_executor::engine::follow::follow_run;
 use rmqtop_executor::{ClusterLock, Ending, Listed, StateDir, journal};
-use rmqtop_model::Markdown;
 use rmqtop_model::RunId;
-use rmqtop_runbooks::documents::{export, run_report};
+use rmqtop_model::{Document, DocumentFormat};
+use rmqtop_runbooks::documents::{self, run_report};
 use rmqtop_runbooks::{ProcedureRecord, RunOutcome, RunRecord};
 use serde::Serialize;
 
@@ -131,7 +131,7 @@ fn script(options: &Options, record: &RunRecord) -> anyhow::Result<String> {
     let mut options = options.clone();
     options.common.cluster = Some(record.plan.cluster.clone());
     let cluster = options.cluster()?;
-    Ok(export::plan_script(
+    Ok(documents::script::for_plan(
         &record.plan,
         plan::ways(&cluster),
         &options.aim(),
@@ -219,7 +219,7 @@ fn print_rows<R: Serialize>(
             }
         }
         RunsFormat::Markdown => {
-            let mut document = Markdown::default();
+            let mut document = Document::new(DocumentFormat::Markdown);
             let headings = ["run", "started", "cluster", "action", "by", "outcome"];
             document.table(headings, rows.iter().map(cells));
             out.line(document.into_text().trim_end())?;

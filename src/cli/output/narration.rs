@@ -123,7 +123,7 @@ fn print_step(event: &RunEvent, record: &RunRecord, out: &Out) -> anyhow::Result
             .is_some_and(|it| it.message_call().is_some()) => {}
         RunEventKind::Announced { .. }
         | RunEventKind::Resumed { .. }
-        | RunEventKind::Amended(_)
+        | RunEventKind::Amended { .. }
         | RunEventKind::Abandoned { .. }
         | RunEventKind::Uncopied { .. }
         | RunEventKind::Noticed { .. }
@@ -191,7 +191,7 @@ fn narrate(what: &RunEventKind, plan: &Plan, out: &Out) -> Option<String> {
             format!("  {host} could not add to its copy of the journal: {reason}")
         }
         // There is an advert every second, and the summary has those that matter. An amended plan was just shown.
-        RunEventKind::Amended(_)
+        RunEventKind::Amended { .. }
         | RunEventKind::Noticed {
             noticed: Noticed::Advert { .. },
             ..

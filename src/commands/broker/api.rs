@@ -7,8 +7,8 @@ pub use request::{Disrupts, Password, Request, Right, path};
 
 use crate::shell::argv::Argv;
 use rmqtop_model::{
-    ApiEntry, Defined, DeleteCondition, HostEntry, LimitOwner, NodeName, PolicyName, PolicyRule,
-    QueueName, Shown, VhostName,
+    ApiEntry, Defined, DeleteCondition, HostEntry, PolicyName, PolicyRule, QueueName, Shown,
+    VhostName,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -45,7 +45,8 @@ pub const POLICYMAKERS: &[&str] = &["policymaker", "administrator"];
 /// With this tag a user may do everything.
 pub const ADMINISTRATORS: &[&str] = &["administrator"];
 
-/// A request that changes something.
+/// A request that changes something. It has a variant of its own only if a plan's effects or its comparison with another
+/// plan depend on its parts, or if it needs more than a method, a path and a body.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ApiCall {
@@ -98,29 +99,13 @@ pub enum ApiCall {
         /// Its name.
         queue: QueueName,
     },
-    /// Starts a virtual host on a member.
-    StartVhost { vhost: VhostName, node: NodeName },
-    /// Restarts a dynamic shovel.
-    RestartShovel { vhost: VhostName, name: Shown },
-    /// Restarts a federation link, by the id that its member gave it.
-    RestartLink {
-        vhost: VhostName,
-        id: Shown,
-        node: NodeName,
-    },
-    /// Sets or clears `max-connections`.
-    LimitConnections {
-        owner: LimitOwner,
-        limit: Option<u64>,
-    },
     /// Imports some objects of an export. They are read when it is sent, so that no secret enters a plan.
     Import {
         file: String,
         digest: String,
         only: Vec<Defined>,
     },
-    /// Enables a feature flag.
-    EnableFlag { flag: Shown },
+
     /// Any other request; `method`, `path` and `body` say which.
     Request(Request),
 }

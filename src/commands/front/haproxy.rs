@@ -133,7 +133,6 @@ impl Form {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SetServer {
     /// Where HAProxy accepts the command.
-    #[serde(alias = "socket")]
     pub via: AdminChannel,
     /// The proxy the server belongs to.
     pub backend: HaproxyName,
@@ -207,7 +206,6 @@ impl SetServer {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ShutSessions {
     /// Where HAProxy accepts the command.
-    #[serde(alias = "socket")]
     pub via: AdminChannel,
     /// The proxy the server belongs to.
     pub backend: HaproxyName,

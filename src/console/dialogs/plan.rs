@@ -54,10 +54,10 @@ fn heading(scene: &Scene<'_>, words: &'static str) -> Vec<Span<'static>> {
 /// The blast radius, in sentences.
 pub(super) fn blast(scene: &Scene<'_>, title: &'static str, plan: &Plan, columns: usize) -> Lines {
     let mut lines = vec![heading(scene, title)];
-    if plan.blast_radius.is_empty() {
+    if plan.effects.is_empty() {
         lines.push(vec![scene.span(Role::Dim, "  nothing becomes unavailable")]);
     }
-    for sentence in &plan.blast_radius {
+    for sentence in &plan.blast_radius() {
         for line in text::wrap(sentence, columns.saturating_sub(2)) {
             lines.push(vec![Span::raw("  "), scene.span_raw(Role::Text, line)]);
         }

@@ -100,7 +100,7 @@ fn plans(events: &[RunEvent]) -> impl Iterator<Item = &RunEvent> {
     events.filter(|event| {
         matches!(
             event.what,
-            RunEventKind::Announced { .. } | RunEventKind::Amended(_)
+            RunEventKind::Announced { .. } | RunEventKind::Amended { .. }
         )
     })
 }

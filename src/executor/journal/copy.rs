@@ -78,8 +78,9 @@ pub struct JournalCopy {
 impl JournalCopy {
     /// Validates the copy, because other people can write on the hosts too.
     fn read(run: &RunId, text: String) -> Result<Self, String> {
-        let (events, _tail) = parse(text.as_bytes())
-            .map_err(|(line, why)| format!("line {line} is damaged: {}", Shown::new(&why)))?;
+        let (events, _tail) = parse(text.as_bytes()).map_err(|(line, why)| {
+            format!("line {line} is damaged: {}", Shown::new(&why.to_string()))
+        })?;
         if text
             .lines()
             .zip(&events)

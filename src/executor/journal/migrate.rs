@@ -1,41 +1,107 @@
-//! Reads the events of earlier releases. An old text is migrated as it is read; the file never changes, so its
-//! checksums and its copies stay valid. A field that was only added or renamed has a serde default or alias instead.
+//! Brings the events of earlier releases into today's format. A text is migrated as it is read; the file never changes, so
+//! its checksums and its copies stay valid. A field that was only added has a serde default instead.
 
-use rmqtop_runbooks::RunEvent;
+use rmqtop_commands::{ApiCall, Request};
+use rmqtop_model::{LimitOwner, NodeName, Shown, VhostName};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 /// The fields of a step that hold questions.
 const CONDITIONS: [&str; 3] = ["before", "already", "after"];
 
-/// Parses an event as any release wrote it.
-pub(super) fn read(text: &str) -> serde_json::Result<RunEvent> {
-    serde_json::from_str(text).or_else(|error| {
-        let mut event: Value = serde_json::from_str(text)?;
-        let Some(steps) = steps(&mut event) else {
-            return Err(error);
-        };
-        drop_second_calls(steps);
-        match name_spared_servers(steps) {
-            Some(()) => serde_json::from_value(event),
-            None => Err(error),
-        }
-    })
-}
+/// The runbooks that once took a single queue.
+const OF_SEVERAL_QUEUES: [&str; 4] = ["queue-delete", "queue-move", "queue-purge", "queue-replay"];
 
-/// The steps of the plan that an event announces.
-fn steps(event: &mut Value) -> Option<&mut Vec<Value>> {
-    event.pointer_mut("/what/plan/steps")?.as_array_mut()
-}
-
-/// Some steps had the same call in an older form beside their request.
-fn drop_second_calls(steps: &mut [Value]) {
-    for step in steps {
-        if let Some(Value::Object(call)) = step.pointer_mut("/change/api/call")
-            && call.contains_key("request")
-        {
-            call.retain(|name, _| name == "request");
+/// What cannot be migrated stays as it is, and then fails to parse.
+pub(super) fn to_current(mut event: Value) -> Value {
+    for pointer in ["/what/plan/action", "/what/plan/undo"] {
+        if let Some(action) = event.pointer_mut(pointer) {
+            list_queues(action);
         }
     }
+    if let Some(Value::Array(steps)) = event.pointer_mut("/what/plan/steps") {
+        for step in steps.iter_mut() {
+            rename_socket(step);
+            if let Some(call) = step.pointer_mut("/change/api/call") {
+                turn_into_request(call);
+            }
+        }
+        let mut named = steps.clone();
+        if name_spared_servers(&mut named).is_some() {
+            *steps = named;
+        }
+    }
+    event
+}
+
+fn list_queues(action: &mut Value) {
+    let Value::Object(fields) = action else {
+        return;
+    };
+    let runbook = fields.get("runbook").and_then(Value::as_str);
+    if runbook.is_some_and(|name| OF_SEVERAL_QUEUES.contains(&name))
+        && let Some(queue) = fields.remove("queue")
+    {
+        fields.insert("queues".to_owned(), json!([queue]));
+    }
+}
+
+/// HAProxy once took commands only on its socket.
+fn rename_socket(step: &mut Value) {
+    for pointer in ["/change/haproxy", "/change/shut_sessions"] {
+        if let Some(Value::Object(command)) = step.pointer_mut(pointer)
+            && let Some(socket) = command.remove("socket")
+        {
+            command.insert("via".to_owned(), socket);
+        }
+    }
+}
+
+/// The calls that are plain requests today.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum FormerCall {
+    StartVhost {
+        vhost: VhostName,
+        node: NodeName,
+    },
+    RestartShovel {
+        vhost: VhostName,
+        name: Shown,
+    },
+    RestartLink {
+        vhost: VhostName,
+        id: Shown,
+        node: NodeName,
+    },
+    LimitConnections {
+        owner: LimitOwner,
+        limit: Option<u64>,
+    },
+    EnableFlag {
+        flag: Shown,
+    },
+}
+
+fn turn_into_request(call: &mut Value) {
+    // Some steps had their former call beside the request.
+    if let Some(request) = call.get("request") {
+        *call = json!({ "request": request });
+        return;
+    }
+    let request = match FormerCall::deserialize(&*call) {
+        Ok(FormerCall::StartVhost { vhost, node }) => Request::start_vhost(&vhost, &node),
+        Ok(FormerCall::RestartShovel { vhost, name }) => Request::restart_shovel(&vhost, &name),
+        Ok(FormerCall::RestartLink { vhost, id, node }) => {
+            Request::restart_link(&vhost, &id, &node)
+        }
+        Ok(FormerCall::LimitConnections { owner, limit }) => {
+            Request::limit_connections(&owner, limit)
+        }
+        Ok(FormerCall::EnableFlag { flag }) => Request::enable_flag(&flag),
+        Err(_) => return,
+    };
+    *call = json!(ApiCall::Request(request));
 }
 
 /// Replaces each `balancers-spare` with a `server-spared` for each of its load balancers.

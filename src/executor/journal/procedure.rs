@@ -1,6 +1,7 @@
 //! The journal of a procedure. Its lines are framed like those of a run, and each is synced. The process that works on
 //! it holds a lock on the file, which ends with that process.
 
+use super::Damage;
 use super::state_dir::StateDir;
 use super::{JournalError, frame, unframe};
 use crate::journal;
@@ -143,7 +144,7 @@ impl ProcedureJournal {
 
 /// The record, and the number of complete lines.
 fn fold(path: &Path, run: &RunId, bytes: &[u8]) -> Result<(ProcedureRecord, usize), JournalError> {
-    let damaged = |line: usize, why: String| JournalError::Damaged {
+    let damaged = |line: usize, why: Damage| JournalError::Damaged {
         path: path.to_owned(),
         line,
         why,
@@ -152,7 +153,7 @@ fn fold(path: &Path, run: &RunId, bytes: &[u8]) -> Result<(ProcedureRecord, usiz
     let lines = lines.filter(|line| line.ends_with(b"\n")).enumerate();
     let events = lines.map(|(seq, line)| {
         let body = unframe(seq as u64, line).map_err(|why| damaged(seq + 1, why))?;
-        serde_json::from_str::<Event>(body).map_err(|error| damaged(seq + 1, error.to_string()))
+        serde_json::from_str::<Event>(body).map_err(|error| damaged(seq + 1, error.into()))
     });
     let events = events.collect::<Result<Vec<_>, _>>()?;
     let count = events.len();
@@ -163,7 +164,7 @@ fn fold(path: &Path, run: &RunId, bytes: &[u8]) -> Result<(ProcedureRecord, usiz
         what: EventKind::Opened(source, procedure),
     }) = events.next()
     else {
-        return Err(damaged(1, "it contains no procedure".to_owned()));
+        return Err(damaged(1, Damage::NoProcedure));
     };
     let mut record = ProcedureRecord::new(run.clone(), who, at, source, procedure);
     events.for_each(|event| record.apply(event));

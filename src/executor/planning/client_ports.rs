@@ -86,7 +86,7 @@ impl Engine {
             let survey = Box::pin(self.survey_ports(pending())).await;
             outages.extend(standby::accept(plan, draft, &survey, model, *now));
         }
-        draft.effects.extend(outages.iter().cloned());
+        draft.plan.effects.extend(outages.iter().cloned());
         outages
     }
 

@@ -124,7 +124,7 @@ impl Engine {
             if action.vhost().is_some()
                 && let Some(seconds) = self.fleet.long_interval()
             {
-                draft.effects.push(Effect::change(format!(
+                draft.plan.effects.push(Effect::change(format!(
                     "sizes, and the counts of more than a few queues, may be {seconds} s old: the brokers \
                      report that rarely"
                 )));

@@ -334,7 +334,7 @@ mod tests {
             fingerprint: String::new(),
             basis: Vec::new(),
             preflight: Vec::new(),
-            blast_radius: Vec::new(),
+            effects: Vec::new(),
             assessed: None,
             steps: Vec::new(),
             stop: None,

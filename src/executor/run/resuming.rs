@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use rmqtop_commands::Permit;
 use rmqtop_model::{IntoTree, Shown};
 use rmqtop_runbooks::record::resume;
-use rmqtop_runbooks::{Amendment, RunEventKind, RunOutcome, RunRecord};
+use rmqtop_runbooks::{RunEventKind, RunOutcome, RunRecord};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,7 +79,7 @@ pub(crate) async fn resume_as<'a>(
     }];
     if how.is_amended {
         let plan = Box::new(record.plan.clone());
-        opening.push(RunEventKind::Amended(Amendment { plan }));
+        opening.push(RunEventKind::Amended { plan });
     }
     let earlier = sent_earlier(record, now.wall);
     let wall = since(record.started, now.wall);

@@ -329,13 +329,13 @@ impl<'a> WayBack<'a> {
             opposite::complete_return(draft, self.done, &self.left, asked);
             "follows the unfinished run"
         };
-        draft.effects.push(Effect::change(format!(
+        draft.plan.effects.push(Effect::change(format!(
             "this {what} {}: {}",
             self.run,
             self.done.action.brief()
         )));
         if matches!(self.action, Action::Join { .. } | Action::Rejoin { .. }) {
-            draft.effects.push(Effect::change(
+            draft.plan.effects.push(Effect::change(
                 "the node comes back empty: data that only it had does not return",
             ));
         }
@@ -344,26 +344,26 @@ impl<'a> WayBack<'a> {
             Action::QueueDelete { .. } | Action::VhostDelete { .. }
         );
         if has_deleted && self.done.action.saves_to().is_some() {
-            draft.effects.push(Effect::change(
+            draft.plan.effects.push(Effect::change(
                 "the queues come back empty; queue-import brings back the saved messages",
             ));
         } else if has_deleted {
-            draft.effects.push(Effect::change(
+            draft.plan.effects.push(Effect::change(
                 "the queues come back empty: their messages cannot come back",
             ));
         } else if self.done.action.vhost().is_some() && self.done.action.saves_to().is_none() {
-            draft.effects.push(Effect::change(
+            draft.plan.effects.push(Effect::change(
                 "any message that was lost since cannot come back",
             ));
         }
         let sets_expiry = matches!(&self.done.action, Action::PolicySet { rule } if rule.definition.keys().contains_key("expires"));
-        draft.effects.extend(sets_expiry.then(|| {
+        draft.plan.effects.extend(sets_expiry.then(|| {
             Effect::change(
                 "queues that have expired under the policy stay gone, with their bindings",
             )
         }));
         let has_disconnected = matches!(self.done.action, Action::UserDelete { .. });
-        draft.effects.extend(has_disconnected.then(|| {
+        draft.plan.effects.extend(has_disconnected.then(|| {
             Effect::change(
                 "the exclusive and auto-delete queues that went with its connections stay gone",
             )

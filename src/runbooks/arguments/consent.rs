@@ -94,7 +94,7 @@ pub(crate) fn weigh(
 /// Refuses a complete draft that loses stored messages which its command does not name, unless the operator has accepted
 /// that. No planner can forget this rule.
 pub fn require_consent(draft: &mut Draft, consent: Consent) -> Result<(), Refusal> {
-    let Draft { plan, effects, .. } = draft;
+    let plan = &mut draft.plan;
     // A runbook without the option only restores service, or loses just what it names.
     let can_accept = plan
         .action
@@ -103,7 +103,7 @@ pub fn require_consent(draft: &mut Draft, consent: Consent) -> Result<(), Refusa
         .iter()
         .any(|arg| arg.key == ACCEPT_LOSS.key);
     let is_side_loss = |effect: &&Effect| !effect.leads && effect.loses_stored_messages();
-    let losses: Vec<&Effect> = effects.iter().filter(is_side_loss).collect();
+    let losses: Vec<&Effect> = plan.effects.iter().filter(is_side_loss).collect();
     if losses.is_empty() || !can_accept || gives_up_data(&plan.action) || plan.accepts_loss() {
         return Ok(());
     }

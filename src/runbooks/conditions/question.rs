@@ -2,8 +2,7 @@
 //! that it is about, the sources that it needs, and its judge. Only data: a plan holds them, and a
 //! run asks them again.
 //!
-//! A question that is also asked before a plan is offered has its row in `checks`, with the same
-//! judge and the same wording.
+//! A row of `checks` names the question that repeats it.
 
 mod arguments;
 mod needs;

@@ -1,11 +1,10 @@
 //! A run as a report: as text, and as Markdown that reads like an incident report.
 
-use super::export;
 use crate::plan::Plan;
 use crate::record::event::{RunOutcome, StepOutcome};
 use crate::record::run::{RunRecord, StepRecord, StepState};
 use rmqtop_model::text::words::capitalised;
-use rmqtop_model::{Aim, Markdown, Markup};
+use rmqtop_model::{Aim, Document, DocumentFormat, Markup};
 use std::time::Duration;
 
 /// The state of a run in one word, for a list, and whether it can be resumed.
@@ -55,50 +54,50 @@ fn end_of(record: &RunRecord) -> String {
 
 /// The run as plain text. Its commands name their cluster by `aim`.
 pub fn text(record: &RunRecord, aim: &Aim) -> String {
-    let mut lines = vec![
-        format!(
-            "{}  {} on {}",
-            record.run, record.plan.action, record.plan.cluster
-        ),
-        format!(
-            "by {} at {}",
-            record.who,
-            record.started.strftime("%Y-%m-%d %H:%M:%SZ")
-        ),
-    ];
-    lines.extend(record.resumed.iter().map(|signature| {
-        format!(
+    const TIME: &str = "%Y-%m-%d %H:%M:%SZ";
+    let mut document = Document::new(DocumentFormat::Text);
+    document.paragraph(format!(
+        "{}  {} on {}",
+        record.run, record.plan.action, record.plan.cluster
+    ));
+    document.paragraph(format!(
+        "by {} at {}",
+        record.who,
+        record.started.strftime(TIME)
+    ));
+    for signature in &record.resumed {
+        document.paragraph(format!(
             "resumed by {} at {}",
             signature.who,
-            signature.at.strftime("%Y-%m-%d %H:%M:%SZ")
-        )
-    }));
-    lines.extend(copies(record).map(|(what, path)| format!("{what}: {path}")));
-    lines.push(conclusion(record));
-    lines.extend(record.measured());
-    lines.extend(record.closing_lines(aim));
-    lines.push(String::new());
-    for (index, step) in record.steps.iter().enumerate() {
-        lines.push(format!(
-            "{}. {}  [{}]  {}",
-            index + 1,
-            step.title,
-            step.host,
-            state_words(step)
+            signature.at.strftime(TIME)
         ));
-        lines.extend(
-            details(step, aim)
-                .into_iter()
-                .map(|line| format!("   {line}")),
-        );
     }
-    lines.join("\n")
+    for (label, path) in copies(record) {
+        document.paragraph(format!("{label}: {path}"));
+    }
+    document.paragraph(conclusion(record));
+    document.items(record.measured());
+    document.items(record.closing_lines(aim));
+    document.gap();
+    for (number, step) in (1..).zip(&record.steps) {
+        document.numbered_item(
+            number,
+            format!("{}  [{}]  {}", step.title, step.host, state_words(step)),
+        );
+        for line in details(step, aim) {
+            document.subitem(line);
+        }
+    }
+    document.into_text()
 }
 
 /// The run as Markdown. Its commands name their cluster by `aim`.
 pub fn markdown(record: &RunRecord, aim: &Aim) -> String {
     let plan = &record.plan;
-    let mut document = Markdown::new(format!("{} on {}", plan.action, plan.cluster));
+    let mut document = Document::titled(
+        DocumentFormat::Markdown,
+        &format!("{} on {}", plan.action, plan.cluster),
+    );
     document.paragraph(conclusion(record));
     document.table(["", ""], facts(record));
     before_the_run(&mut document, plan);
@@ -141,7 +140,7 @@ fn facts(record: &RunRecord) -> Vec<[String; 2]> {
         .collect()
 }
 
-fn what_clients_noticed(document: &mut Markdown, record: &RunRecord) {
+fn what_clients_noticed(document: &mut Document, record: &RunRecord) {
     document.section("What clients noticed");
     document.items(record.measured());
     let mut rows = Vec::new();
@@ -171,16 +170,16 @@ fn copies(record: &RunRecord) -> impl Iterator<Item = (&'static str, String)> {
     paths.map(|path| ("Previous definitions", path.display().to_string()))
 }
 
-fn before_the_run(document: &mut Markdown, plan: &Plan) {
+fn before_the_run(document: &mut Document, plan: &Plan) {
     document.section("Before the run");
-    if plan.blast_radius.is_empty() {
+    if plan.effects.is_empty() {
         document.paragraph("Nothing was expected to be lost or unavailable.");
     }
-    document.items(&plan.blast_radius);
+    document.items(plan.blast_radius());
     let rows = plan.preflight.iter().map(|check| {
         [
             format!("{} {}", check.id, check.title),
-            export::word(check.verdict).to_owned(),
+            check.verdict.word().to_owned(),
             check.evidence.join("; "),
         ]
     });

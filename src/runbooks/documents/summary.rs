@@ -1,10 +1,8 @@
 //! The short form of a plan: what happens, what is lost, warnings, interruptions and steps, in that order.
 //! The console and the terminal lay it out through `widgets::summary`.
 
-use super::export::word;
-use super::written::Written;
+use super::plan::refusal_head;
 use crate::action::{Harm, Runbook};
-use crate::advice::Advice;
 use crate::advice::refusal::Refusal;
 use crate::conditions::checks::{
     HOSTS_LOCKED, LOSS_ACCEPTED, LOSSES, NO_DISRUPTION_LOSS, NO_SIDE_LOSS, QUEUE_ROOM,
@@ -16,6 +14,7 @@ use crate::plan::draft::{Draft, Stage};
 use crate::plan::{Plan, Preflight, Step, Verdict};
 use crate::steps::rotation;
 use rmqtop_commands::{Change, MessageCall};
+use rmqtop_model::DocumentFormat;
 use rmqtop_model::text::words::count;
 use rmqtop_model::{NodeName, Ordered, Tally};
 
@@ -42,6 +41,7 @@ impl From<&Effect> for Topic {
         match effect.weight {
             Weight::Loss => Self::Loss,
             Weight::PossibleLoss => Self::PossibleLoss,
+            Weight::Unranked => Self::Unranked,
             Weight::Interruption if effect.kind == Kind::Outage => Self::Outage,
             Weight::Interruption => Self::Interruption,
             Weight::Change => Self::Change,
@@ -105,13 +105,21 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Shows every effect in full.
+    /// Shows every effect in full, and promises nothing: the plan is advice, or the cluster has moved on since it was made.
     pub fn from_plan(plan: &Plan) -> Self {
-        let effects = plan.blast_radius.iter();
-        let effects = effects.map(|words| SummaryLine::new(Topic::Unranked, words.clone()));
+        let mut entries = Vec::new();
+        for effect in &plan.effects {
+            let topic = if plan.is_advice() {
+                Topic::Unranked
+            } else {
+                Topic::from(effect)
+            };
+            entries.push(SummaryLine::new(topic, effect.to_string()));
+        }
+        entries.extend(warnings(plan, &[]));
         Self {
             headline: purpose(plan),
-            entries: effects.chain(warnings(plan, &[])).collect(),
+            entries,
             steps: steps(plan, None),
             assurance: None,
             saves: false,
@@ -122,7 +130,8 @@ impl Summary {
 
     /// The effects of `draft` are ranked already.
     pub(crate) fn from_draft(draft: &Draft, assurance: Option<&'static str>) -> Self {
-        let Draft { plan, effects, .. } = draft;
+        let plan = &draft.plan;
+        let effects = &plan.effects;
         if plan.is_advice() {
             return Self::from_plan(plan);
         }
@@ -282,12 +291,10 @@ fn steps(plan: &Plan, stage: Option<&Stage>) -> Vec<(usize, usize, String)> {
 
 /// A refusal, without the checks that passed.
 pub fn refusal(refusal: &Refusal) -> String {
-    let mut text = Written::default();
-    text.line(format_args!(
-        "refused: {}: {}",
-        refusal.action, refusal.reason
-    ));
-    text.each("instead: ", refusal.instead.as_ref().map(Advice::words));
+    let mut document = refusal_head(refusal, DocumentFormat::Text);
+    if let Some(advice) = &refusal.instead {
+        document.labelled("Instead", advice.words());
+    }
     for check in refusal.preflight.iter().filter(|check| !check.is_quiet()) {
         let evidence = check.evidence.iter().map(String::as_str);
         let evidence: Vec<&str> = evidence.filter(|line| *line != refusal.reason).collect();
@@ -296,21 +303,17 @@ pub fn refusal(refusal: &Refusal) -> String {
         } else {
             evidence.join("; ")
         };
-        text.line(format_args!(
-            "{} {}: {words}",
-            word(check.verdict),
-            check.id
-        ));
+        document.paragraph(format!("{} {}: {words}", check.verdict.word(), check.id));
     }
     let checks = refusal.preflight.iter();
     let passed = checks
         .filter(|check| check.verdict == Verdict::Passed)
         .count();
     if passed > 0 {
-        text.line(format_args!(
+        document.paragraph(format!(
             "{} passed; --verbose shows everything",
             count(passed, "check")
         ));
     }
-    text.into_text()
+    document.into_text()
 }

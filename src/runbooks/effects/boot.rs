@@ -253,7 +253,7 @@ pub fn complete(
         checks.found(&CAN_START, answer);
     }
     for gap in found.gaps {
-        draft.effects.push(possible_loss(&gap, is_refusable));
+        draft.plan.effects.push(possible_loss(&gap, is_refusable));
         found.objections.push(no(gap).instead(UNKNOWN_ADVICE));
     }
     let (effects, objections) = pending::weigh(boots, is_refusable, model, now);
@@ -276,10 +276,10 @@ pub fn complete(
     plan.preflight
         .retain(|old| made.iter().all(|new| new.id != old.id));
     plan.preflight.extend(made);
-    draft.effects.extend(found.effects);
-    draft.effects.extend(limits::effects(boots, model, now));
-    draft.effects.extend(plugins::effects(boots, model, now));
-    guard_files(&mut draft.plan, boots, model, now);
+    plan.effects.extend(found.effects);
+    plan.effects.extend(limits::effects(boots, model, now));
+    plan.effects.extend(plugins::effects(boots, model, now));
+    guard_files(plan, boots, model, now);
     if boots.iter().any(|boot| !boot.stays_stopped) {
         comparison::complete(draft, found.policies, model, now);
     }

@@ -1,5 +1,5 @@
-//! What a plan does to the cluster, its clients and their messages. Planners make effects; `summary` ranks them, and
-//! `Plan::blast_radius` gets their sentences.
+//! What a plan does to the cluster, its clients and their messages. Planners make effects, the plan holds them, and
+//! `summary` ranks them. A journal keeps the weight and the sentence of each.
 
 use crate::action::Harm;
 use crate::plan::harm::Safety;
@@ -7,13 +7,18 @@ use rmqtop_forecast::{Address, Fate, Ranking, Risk, Share};
 use rmqtop_model::queues::family;
 use rmqtop_model::text::words::{and, count, some};
 use rmqtop_model::{Bound, QueueName, Shown, Tally, VhostName};
+use serde::{Deserialize, Serialize, Serializer};
 use std::fmt::{self, Display};
 
 /// How much an effect matters, the gravest first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Weight {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Weight {
     Loss,
     PossibleLoss,
+    /// Only its sentence is known, which may name a loss.
+    Unranked,
+
     /// Clients are cut off, or have to wait.
     Interruption,
     Change,
@@ -69,9 +74,9 @@ pub(crate) enum Stake {
     Receiver(Bound),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Effect {
-    pub(crate) weight: Weight,
+    pub weight: Weight,
     pub(crate) kind: Kind,
     /// The queues that follow its words.
     pub(crate) objects: Vec<String>,
@@ -101,7 +106,7 @@ const APART: usize = 5;
 const OPENED: usize = 200;
 
 impl Effect {
-    pub(crate) fn new(weight: Weight, words: impl Into<String>) -> Self {
+    pub fn new(weight: Weight, words: impl Into<String>) -> Self {
         Self {
             weight,
             kind: Kind::Other,
@@ -293,6 +298,19 @@ impl Display for Effect {
             }
             (all, false) => write!(f, "{}: {}", self.words, some(all)),
         }
+    }
+}
+
+/// Effects are equal if a journal cannot tell them apart, so a plan equals the one that is read back.
+impl PartialEq for Effect {
+    fn eq(&self, other: &Self) -> bool {
+        self.weight == other.weight && self.to_string() == other.to_string()
+    }
+}
+
+impl Serialize for Effect {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 }
 

@@ -1,6 +1,5 @@
-//! The certain losses that a plan has named. A journal keeps its effects only as sentences, so they are stored again
-//! in a condition of the step that causes them. That step stops at a queue that was not named, and a resume
-//! recognises a new loss.
+//! The certain losses that a plan has named, as a condition of the step that causes them. That step stops at a queue
+//! that was not named, and a resume recognises a new loss.
 
 use super::effect::{Stake, Weight};
 use crate::plan::difference::is_much_larger;
@@ -54,8 +53,9 @@ fn doomed<'m>(model: &'m Model, member: &NodeName, now: Moment) -> Vec<&'m Queue
 }
 
 impl NamedLosses {
-    /// What these effects of `plan` name.
-    pub(crate) fn new(plan: &Plan, effects: &[Effect], model: &Model, now: Moment) -> Self {
+    /// What the effects of `plan` name.
+    pub(crate) fn new(plan: &Plan, model: &Model, now: Moment) -> Self {
+        let effects = &plan.effects;
         let member = plan.erased_member().cloned();
         let deleted = member.iter().flat_map(|member| doomed(model, member, now));
         let queues = certain(effects).flat_map(backlogs).cloned();
@@ -73,9 +73,15 @@ impl NamedLosses {
         if let Some(stored) = plan.named_losses() {
             return stored.clone();
         }
+        let mut sentences = Vec::new();
+        for effect in &plan.effects {
+            if effect.weight <= Weight::Unranked {
+                sentences.push(effect.to_string());
+            }
+        }
         let is_mentioned = |queue: &&QueueName| {
             let name = format!(" {queue}");
-            plan.blast_radius.iter().any(|sentence| {
+            sentences.iter().any(|sentence| {
                 let mut tails = sentence.split(&name).skip(1);
                 tails.any(|tail| tail.is_empty() || tail.starts_with([' ', ',', ';', ':']))
             })
@@ -231,7 +237,7 @@ impl Plan {
 /// Stores the losses in a plan that destroys something. Steps that take messages have their own counts.
 pub fn complete(draft: &mut Draft, model: &Model, now: Moment) {
     let plan = &mut draft.plan;
-    let named = NamedLosses::new(plan, &draft.effects, model, now);
+    let named = NamedLosses::new(plan, model, now);
     let takes_messages = plan.steps.iter().any(|step| step.message_call().is_some());
     if (named.losses > 0 || plan.harm() == Harm::Loss) && !takes_messages && !plan.is_advice() {
         plan.name_losses(named, 0);

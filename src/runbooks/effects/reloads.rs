@@ -63,7 +63,7 @@ pub fn complete(draft: &mut Draft, model: &Model) {
     outages.dedup();
     for words in outages {
         let effect = Effect::interruption(words).of_kind(Kind::Outage);
-        draft.effects.push(effect);
+        draft.plan.effects.push(effect);
     }
 }
 

@@ -35,7 +35,10 @@ pub fn complete(
         gaps.hidden.extend(failed.iter().map(ToString::to_string));
     }
     if let Some(failed) = gaps.failed.first() {
-        draft.effects.push(consent::uncounted(&failed.to_string()));
+        draft
+            .plan
+            .effects
+            .push(consent::uncounted(&failed.to_string()));
         draft.undecided.push(NO_DISRUPTION_LOSS.id);
     }
     effects.census.fit_journal();
@@ -91,11 +94,11 @@ fn add_effects(draft: &mut Draft, effects: &SideEffects) {
         effect
             .stakes
             .retain(|stake| !matches!(stake, Stake::Backlog(_)));
-        draft.effects.push(effect);
+        draft.plan.effects.push(effect);
     }
 
-    draft.effects.extend(volatile::effects(&effects.held));
-    draft.effects.extend(
+    draft.plan.effects.extend(volatile::effects(&effects.held));
+    draft.plan.effects.extend(
         effects
             .risks()
             .map(|(risk, names)| of_risk(risk, &names.collect::<Vec<_>>(), effects)),
@@ -103,10 +106,13 @@ fn add_effects(draft: &mut Draft, effects: &SideEffects) {
     // The lines of harm have no room for their names.
     if let Some(names) = effects.risks.get(&Risk::Exchanges) {
         let words = format!("the auto-delete exchanges that end: {}", some(names));
-        draft.effects.push(Effect::background(words).transient());
+        draft
+            .plan
+            .effects
+            .push(Effect::background(words).transient());
     }
     if effects.risks.contains_key(&Risk::StreamLeader) {
-        draft.effects.push(Effect::background(STREAM_LEADER));
+        draft.plan.effects.push(Effect::background(STREAM_LEADER));
     }
 }
 

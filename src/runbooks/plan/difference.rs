@@ -21,7 +21,7 @@ pub(crate) const TRAFFIC: u64 = 20;
 const TRANSIENT_TRAFFIC: u64 = 1000;
 
 /// A reason to ask the operator again.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum Difference {
     Effect(Effect),
     LargerLoss {
@@ -87,11 +87,11 @@ impl fmt::Display for Difference {
 
 /// What an operator who has confirmed one plan does not know about the `fresh` one, the gravest first.
 pub fn between(confirmed: &Proposal, fresh: &Proposal) -> Vec<Difference> {
-    let mut found = of_effects(&confirmed.effects, &fresh.effects);
+    let mut found = of_effects(&confirmed.plan.effects, &fresh.plan.effects);
     found.extend(of_warnings(&confirmed.plan, fresh));
     found.extend(of_steps(&confirmed.plan, &fresh.plan));
     if found.is_empty()
-        && !fresh.effects.iter().any(is_traffic)
+        && !fresh.plan.effects.iter().any(is_traffic)
         && fresh.plan.harm() > confirmed.plan.harm()
     {
         found.push(Difference::Harm);

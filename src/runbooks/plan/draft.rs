@@ -1,5 +1,4 @@
-//! A plan while planners and the engine work on it, and the proposal that an operator then gets. A `Plan` is what the
-//! journal stores, and has its effects as sentences; their typed form travels beside it.
+//! A plan while planners and the engine work on it, and the proposal that an operator then gets.
 
 use super::{Drill, Plan, harm};
 use crate::action::Action;
@@ -13,9 +12,7 @@ use std::ops::Range;
 
 #[derive(Debug)]
 pub struct Draft {
-    /// Its `blast_radius` is empty until `finish`.
     pub plan: Plan,
-    pub effects: Vec<Effect>,
     pub forecast: Forecast,
     /// Steps that a summary describes as one.
     pub(crate) stage: Option<Stage>,
@@ -85,7 +82,7 @@ impl Draft {
                 || members().next().is_none()
                 || members().any(|member| Some(member) == node);
             if let Some(left) = describe(&traces).filter(|_| is_near) {
-                self.effects.push(Effect::change(format!(
+                self.plan.effects.push(Effect::change(format!(
                     "{} by {} left {left}, and stays unfinished: {}",
                     run.runbook,
                     run.who,
@@ -95,17 +92,18 @@ impl Draft {
         }
     }
 
-    /// Ranks the effects, words them, and assesses the harm.
+    /// Ranks the effects, and assesses the harm.
     pub fn finish(mut self) -> Proposal {
-        self.effects
+        self.plan
+            .effects
             .order_by_key(|effect| (!effect.leads, Topic::from(effect)));
         let assessment = harm::assess(&self);
         self.plan.assessed = Some(assessment.harm);
-        self.plan.blast_radius = self.effects.iter().map(ToString::to_string).collect();
+
         Proposal {
             summary: Summary::from_draft(&self, assessment.assurance),
             plan: self.plan,
-            effects: self.effects,
+
             undecided: self.undecided,
         }
     }
@@ -116,18 +114,18 @@ impl Draft {
 pub struct Proposal {
     pub plan: Plan,
     pub summary: Summary,
-    pub(crate) effects: Vec<Effect>,
+
     pub(crate) undecided: Vec<&'static str>,
 }
 
-/// For a plan from a journal, whose effects have no kind.
+/// For a plan from a journal.
 impl From<Plan> for Proposal {
     fn from(plan: Plan) -> Self {
         let summary = Summary::from_plan(&plan);
         Self {
             plan,
             summary,
-            effects: Vec::new(),
+
             undecided: Vec::new(),
         }
     }

@@ -61,7 +61,8 @@ impl From<&Effect> for Harm {
 /// The effects can always raise the harm above that of the runbook. Only a forecast, or a copy of all that is removed,
 /// can lower it.
 pub(super) fn assess(draft: &Draft) -> Assessment {
-    let Draft { plan, effects, .. } = draft;
+    let plan = &draft.plan;
+    let effects = &plan.effects;
     let named = effects.iter().map(Harm::from).max().unwrap_or(Harm::None);
     let usual = if plan.accepts_loss() {
         Harm::Loss

@@ -162,13 +162,12 @@ impl Remainder {
         Ok(Draft {
             plan: Plan {
                 preflight: checks.take(),
-                blast_radius: Vec::new(),
+                effects,
                 assessed: None,
                 steps,
                 stop: None,
                 ..plan.clone()
             },
-            effects,
             forecast,
             stage: None,
             rests_on_statistics: false,
@@ -355,10 +354,10 @@ pub fn revise(
     refused_losses: bool,
     (model, now): (&Model, Moment),
 ) -> Revision {
-    let named = NamedLosses::new(&today.plan, &today.effects, model, now);
+    let named = NamedLosses::new(&today.plan, model, now);
     let confirmed = NamedLosses::confirmed(&plan, &named);
     let mut new_losses: Vec<Effect> = confirmed
-        .exceeded_by(&named, &today.effects, (model, now))
+        .exceeded_by(&named, &today.plan.effects, (model, now))
         .into_iter()
         .cloned()
         .collect();
@@ -366,6 +365,7 @@ pub fn revise(
     let is_uncounted = today.undecided.contains(&NO_DISRUPTION_LOSS.id);
     if (refused_losses || is_uncounted) && new_losses.is_empty() {
         let lasting = today
+            .plan
             .effects
             .iter()
             .filter(|effect| effect.is_loss() && !effect.is_transient);
@@ -375,8 +375,7 @@ pub fn revise(
         departure::catch_up(&mut plan, floor, model, now);
     }
     if !new_losses.is_empty() {
-        plan.blast_radius
-            .extend(new_losses.iter().map(ToString::to_string));
+        plan.effects.extend(new_losses.iter().cloned());
         if !plan.accepts_loss() {
             let words = vec!["the messages that the plan names may be lost for good".to_owned()];
             plan.preflight

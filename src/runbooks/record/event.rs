@@ -1,5 +1,5 @@
-//! Owns the events of a run: what happened, in order, serialisable. The journal, the console and
-//! the command line use the same events.
+//! The events of a run: what happened, in order. The journal, the console and the command line all follow them. Their
+//! JSON is what `--format jsonl` prints.
 
 mod outcome_json;
 
@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// One event of a run.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RunEvent {
     /// The run.
     pub run: RunId,
@@ -25,7 +25,7 @@ pub struct RunEvent {
 }
 
 /// What happened.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case", tag = "event")]
 pub enum RunEventKind {
     /// The run begins, and the whole plan is recorded.
@@ -35,7 +35,7 @@ pub enum RunEventKind {
         /// The operator: user@machine.
         who: String,
         /// Where copies of the nodes' definitions are saved on this machine.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[serde(skip_serializing_if = "Vec::is_empty")]
         definitions: Vec<PathBuf>,
     },
     /// Somebody resumed a run that had not succeeded.
@@ -43,7 +43,7 @@ pub enum RunEventKind {
         /// The operator: user@machine.
         who: String,
         /// The incomplete last line of a killed writer, which was cut off.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[serde(skip_serializing_if = "Option::is_none")]
         torn: Option<Shown>,
     },
     /// Somebody closed the run for good: no more steps are run.
@@ -51,7 +51,7 @@ pub enum RunEventKind {
         /// The operator: user@machine.
         who: String,
         /// See `Resumed`.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[serde(skip_serializing_if = "Option::is_none")]
         torn: Option<Shown>,
     },
     /// A step's preconditions are being checked.
@@ -121,13 +121,10 @@ pub enum RunEventKind {
         outcome: RunOutcome,
     },
     /// A resumed run goes on with a revised plan.
-    Amended(Amendment),
-}
-
-/// The plan of a run as it was confirmed at a resume. It has all earlier steps, in their order, and may have more.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Amendment {
-    pub plan: Box<Plan>,
+    Amended {
+        /// The plan as it was confirmed at the resume. It has all earlier steps, in their order, and may have more.
+        plan: Box<Plan>,
+    },
 }
 
 /// A change for clients, or of the VIP, during a drill.

@@ -6,13 +6,13 @@ use crate::plan::{Plan, Step};
 use jiff::Timestamp;
 use rmqtop_commands::shell::argv;
 use rmqtop_model::{Aim, HostName, Looked, Rmqtop, RunId, Shown, Tapped};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A run, as far as its events show.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RunRecord {
     /// The run.
     pub run: RunId,
@@ -25,12 +25,12 @@ pub struct RunRecord {
     /// The plan that was announced.
     pub plan: Plan,
     /// Where copies of the nodes' definitions are saved on the operator's machine.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub definitions: Vec<PathBuf>,
     /// The steps of the plan, in order.
     pub steps: Vec<StepRecord>,
     /// The observations of a drill, each with the time since its start.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub noticed: Vec<(Duration, Noticed)>,
     /// How it ended; `None` if it is still running, or its process was killed.
     pub outcome: Option<RunOutcome>,
@@ -41,7 +41,7 @@ pub struct RunRecord {
 }
 
 /// The person who resumed or closed a run, and the time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Signature {
     /// user@machine.
     pub who: String,
@@ -110,7 +110,7 @@ pub struct Review {
 }
 
 /// One step.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct StepRecord {
     /// Its id in the plan.
     pub id: String,
@@ -140,12 +140,12 @@ pub struct StepRecord {
     /// The condition that was still unmet at the last check.
     pub waiting: Option<String>,
     /// What it has left undone or unconfirmed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub shortfall: Option<String>,
 }
 
 /// The progress of a step.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum StepState {
     /// Not begun.
@@ -269,7 +269,7 @@ impl RunRecord {
                 self.definitions.clone_from(definitions);
             }
             RunEventKind::Resumed { who, .. } => self.resume(who, event.at),
-            RunEventKind::Amended(amendment) => self.amend(&amendment.plan),
+            RunEventKind::Amended { plan } => self.amend(plan),
             RunEventKind::Abandoned { who, .. } => {
                 self.abandoned = Some(Signature {
                     who: who.clone(),

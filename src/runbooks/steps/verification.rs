@@ -82,7 +82,7 @@ pub fn complete(
             }
             for gap in gaps {
                 let words = format!("not all queues are verified afterwards: {gap}");
-                draft.effects.push(Effect::background(words));
+                draft.plan.effects.push(Effect::background(words));
             }
         }
         let streams = witness.and_then(|(_, by)| {
@@ -129,7 +129,7 @@ fn streams_question(
         Ok(report) => report,
         Err(why) => {
             let words = format!("the streams' writers are not verified afterwards: {why}");
-            draft.effects.push(Effect::background(words));
+            draft.plan.effects.push(Effect::background(words));
             return Some(kept(Census::unknown(why)));
         }
     };
@@ -143,6 +143,7 @@ fn streams_question(
         let words =
             "the stream coordinator loses its majority: no client can open a stream meanwhile";
         draft
+            .plan
             .effects
             .push(Effect::interruption(words).of_kind(Kind::Outage));
         if !report.has_majority_without(&draft.forecast.left_out) {

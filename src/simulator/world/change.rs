@@ -391,12 +391,7 @@ impl World {
             ApiCall::PurgeQueue { queue, .. } => removed = self.purge_queue(queue.0.raw()),
             ApiCall::CloseConnection { .. }
             | ApiCall::CloseUser { .. }
-            | ApiCall::StartVhost { .. }
-            | ApiCall::RestartShovel { .. }
-            | ApiCall::RestartLink { .. }
-            | ApiCall::LimitConnections { .. }
             | ApiCall::Import { .. }
-            | ApiCall::EnableFlag { .. }
             | ApiCall::Request(_) => {}
             ApiCall::DeleteQueue { queue, only, .. } => {
                 removed = self.delete_queue(queue.0.raw(), only);

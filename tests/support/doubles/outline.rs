@@ -2,7 +2,6 @@
 //! step. A change here means that the plan does something different to the cluster.
 
 use rmqtop_model::NodeName;
-use rmqtop_runbooks::documents::export;
 use rmqtop_runbooks::{Plan, Question, Refusal};
 use serde_json::Value;
 use std::fmt::Write as _;
@@ -15,13 +14,13 @@ impl Outlines {
     /// Adds a plan.
     pub fn plan(&mut self, name: &str, plan: &Plan) {
         let checks = plan.preflight.iter();
-        let checks = checks.map(|check| format!("{} {}", check.id, export::word(check.verdict)));
+        let checks = checks.map(|check| format!("{} {}", check.id, check.verdict.word()));
         writeln!(self.0, "## {name}\n{}", joined(checks)).unwrap();
         if !plan.definitions.is_empty() {
             let copied = plan.definitions.iter().map(NodeName::to_string);
             writeln!(self.0, "definitions copied of {}", joined(copied)).unwrap();
         }
-        for sentence in &plan.blast_radius {
+        for sentence in &plan.blast_radius() {
             writeln!(self.0, "clients: {sentence}").unwrap();
         }
         for step in &plan.steps {

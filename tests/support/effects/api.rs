@@ -22,12 +22,7 @@ pub(super) fn take_effect(cluster: &mut Cluster, call: &ApiCall) {
         }
         ApiCall::CloseConnection { .. }
         | ApiCall::CloseUser { .. }
-        | ApiCall::StartVhost { .. }
-        | ApiCall::RestartShovel { .. }
-        | ApiCall::RestartLink { .. }
-        | ApiCall::LimitConnections { .. }
         | ApiCall::Import { .. }
-        | ApiCall::EnableFlag { .. }
         | ApiCall::Request(_) => {}
         ApiCall::SyncQueue { queue, .. } => {
             let name = queue.0.raw();

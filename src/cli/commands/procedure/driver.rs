@@ -399,7 +399,7 @@ impl<O: Operator> Driver<'_, O> {
 fn summary_of(run: &RunRecord) -> Vec<String> {
     let planned = run
         .plan
-        .blast_radius
+        .effects
         .iter()
         .map(|effect| format!("plan: {effect}"));
     let proved = run.steps.iter().filter_map(|step| {

@@ -3,7 +3,7 @@
 use super::time;
 use rmqtop_console::App;
 use rmqtop_history::{Chronicle, Incident};
-use rmqtop_model::Markdown;
+use rmqtop_model::Document;
 
 /// How many log entries stand below an incident.
 const QUOTED: usize = 12;
@@ -14,7 +14,7 @@ const QUESTIONS: [&str; 4] = [
     "What will keep it from happening again, and who does that?",
 ];
 
-pub(super) fn write(document: &mut Markdown, app: &App, chronicle: &Chronicle) {
+pub(super) fn write(document: &mut Document, app: &App, chronicle: &Chronicle) {
     let Chronicle {
         window,
         incidents,
@@ -60,8 +60,12 @@ pub(super) fn write(document: &mut Markdown, app: &App, chronicle: &Chronicle) {
     }
 }
 
-fn write_incident(document: &mut Markdown, app: &App, incident: &Incident) {
-    document.subsection(format!("{}: {}", time(app, incident.start), incident.title));
+fn write_incident(document: &mut Document, app: &App, incident: &Incident) {
+    document.subsection(&format!(
+        "{}: {}",
+        time(app, incident.start),
+        incident.title
+    ));
     for effect in &incident.clients {
         document.item(format!("clients: {effect}"));
     }

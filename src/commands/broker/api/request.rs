@@ -114,12 +114,49 @@ impl Request {
         self.is_repeatable = true;
         self
     }
+
+    pub fn start_vhost(vhost: &VhostName, node: &NodeName) -> Self {
+        let path = format!("vhosts/{}/start/{node}", encoded(vhost.0.raw()));
+        Self::new(Method::Post, path, Some(json!({}))).disrupting(Disrupts::QueuesOn(node.clone()))
+    }
+
+    /// Only a dynamic shovel can be restarted.
+    pub fn restart_shovel(vhost: &VhostName, name: &Shown) -> Self {
+        let path = path(["shovels", "vhost", vhost.0.raw(), name.raw(), "restart"]);
+        Self::delete(path).disrupting(Disrupts::Shovel {
+            vhost: vhost.clone(),
+            name: name.clone(),
+        })
+    }
+
+    /// Restarts a federation link, by the `id` that its member gave it.
+    pub fn restart_link(vhost: &VhostName, id: &Shown, node: &NodeName) -> Self {
+        let link = path(["federation-links", "vhost", vhost.0.raw(), id.raw()]);
+        Self::delete(format!("{link}/{node}/restart")).disrupting(Disrupts::Link {
+            vhost: vhost.clone(),
+            id: id.clone(),
+        })
+    }
+
+    /// Sets `max-connections`, or clears it without a `limit`.
+    pub fn limit_connections(owner: &LimitOwner, limit: Option<u64>) -> Self {
+        let path = format!("{}/max-connections", limits_path(owner));
+        let request = match limit {
+            Some(most) => Self::new(Method::Put, path, Some(json!({ "value": most }))),
+            None => Self::delete(path),
+        };
+        request.repeatable()
+    }
+
+    pub fn enable_flag(flag: &Shown) -> Self {
+        let path = path(["feature-flags", flag.raw(), "enable"]);
+        Self::new(Method::Put, path, Some(json!({}))).repeatable()
+    }
 }
 
 impl ApiCall {
     /// A policy is always sent with all four keys, because a missing one would fall back to its default. The body of
     /// an import is read when it is sent.
-    #[expect(clippy::too_many_lines, reason = "a table")]
     pub fn request(&self) -> Request {
         use Method::{Post, Put};
         match self {
@@ -161,34 +198,7 @@ impl ApiCall {
                 let path = path(["queues", vhost.0.raw(), queue.0.raw(), "actions"]);
                 Request::new(Post, path, Some(json!({ "action": "sync" })))
             }
-            Self::StartVhost { vhost, node } => {
-                let path = format!("vhosts/{}/start/{node}", encoded(vhost.0.raw()));
-                Request::new(Post, path, Some(json!({})))
-                    .disrupting(Disrupts::QueuesOn(node.clone()))
-            }
-            Self::RestartShovel { vhost, name } => {
-                let path = path(["shovels", "vhost", vhost.0.raw(), name.raw(), "restart"]);
-                let (vhost, name) = (vhost.clone(), name.clone());
-                Request::delete(path).disrupting(Disrupts::Shovel { vhost, name })
-            }
-            Self::RestartLink { vhost, id, node } => {
-                let link = path(["federation-links", "vhost", vhost.0.raw(), id.raw()]);
-                let (vhost, id) = (vhost.clone(), id.clone());
-                Request::delete(format!("{link}/{node}/restart"))
-                    .disrupting(Disrupts::Link { vhost, id })
-            }
-            Self::LimitConnections { owner, limit } => {
-                let path = format!("{}/max-connections", limits_path(owner));
-                let body = limit.map(|most| json!({ "value": most }));
-                Request::new(limit.map_or(Method::Delete, |_| Put), path, body).repeatable()
-            }
             Self::Import { .. } => Request::new(Post, path(["definitions"]), None),
-            Self::EnableFlag { flag } => Request::new(
-                Put,
-                path(["feature-flags", flag.raw(), "enable"]),
-                Some(json!({})),
-            )
-            .repeatable(),
         }
     }
 }

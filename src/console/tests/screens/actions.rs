@@ -407,7 +407,8 @@ fn a_warning_below_the_screen_is_counted_beside_the_prompt() {
     let mut stage = third_is(|_| ());
     let ticket = asked(&stage.press("a enter")).ticket;
     let mut plan = plan();
-    plan.blast_radius = vec!["an effect".to_owned(); 30];
+    plan.effects =
+        vec![rmqtop_runbooks::Effect::new(rmqtop_runbooks::Weight::Unranked, "an effect"); 30];
     plan.preflight.truncate(1);
     plan.preflight[0].verdict = Verdict::CannotTell;
     let answer = Ok(plan);

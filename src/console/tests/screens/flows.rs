@@ -415,7 +415,6 @@ fn pause_freezes_the_screen_and_its_clock() {
     );
     stage.press("esc");
     assert_eq!(stage.press("p"), [Effect::SetPace(Pace::Running)]);
-    assert_eq!(stage.app.held_back(), 0);
 }
 
 #[test]

@@ -73,7 +73,7 @@ fn answer(stage: &mut Stage, effects: &[Effect], policies: &[PolicyRule]) -> Str
         Moment::ORIGIN,
     )
     .unwrap();
-    let first = plan.blast_radius[0].clone();
+    let first = plan.blast_radius()[0].clone();
     stage.update(answered(*ticket, Ok(plan)));
     first
 }

@@ -97,7 +97,7 @@ fn plan() -> Plan {
         fingerprint: String::new(),
         basis: Vec::new(),
         preflight: Vec::new(),
-        blast_radius: Vec::new(),
+        effects: Vec::new(),
         assessed: None,
         steps: vec![Step {
             id: "stop-app".to_owned(),

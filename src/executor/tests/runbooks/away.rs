@@ -146,5 +146,5 @@ fn the_plan_warns_about_a_server_without_a_health_check() {
     assert!(!plan.steps.iter().any(|step| order(step).is_some()));
     let line =
         "HAProxy on rabbit-node1 does not check mq-node3: clients sent there meanwhile are refused";
-    assert!(plan.blast_radius.iter().any(|it| it == line), "{plan:#?}");
+    assert!(plan.blast_radius().iter().any(|it| it == line), "{plan:#?}");
 }

@@ -149,7 +149,7 @@ fn new_queues_are_replicated_if_the_release_supports_it(
         Ok(part) => assert!(command.unwrap().contains(part)),
         Err(why) => {
             assert_eq!(command, None);
-            assert!(plan.blast_radius.iter().any(|line| line.starts_with(why)));
+            assert!(plan.blast_radius().iter().any(|line| line.starts_with(why)));
         }
     }
 }

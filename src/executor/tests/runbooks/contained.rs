@@ -2,7 +2,7 @@
 //! manual instructions.
 
 use rmqtop_model::{Aim, HostName, Model, Moment, ServiceName};
-use rmqtop_runbooks::documents::export;
+use rmqtop_runbooks::documents;
 use rmqtop_runbooks::{Action, PackageManner, Ways, planner};
 use rmqtop_testkit::cluster::{Cluster, node};
 use rmqtop_testkit::planning;
@@ -65,7 +65,7 @@ fn an_exported_script_runs_commands_in_the_container() {
         sudo: &BTreeSet::new(),
         inventory: &model.inventory,
     };
-    let script = export::plan_script(&plan, ways, &Aim::default());
+    let script = documents::script::for_plan(&plan, ways, &Aim::default());
     let sent = "rmqtop mq exec -i mq rabbitmqctl -n rabbit@";
     assert_eq!(script.matches(sent).count(), 2, "{script}");
 }

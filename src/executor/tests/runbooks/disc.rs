@@ -298,7 +298,7 @@ fn a_member_without_its_data_is_not_started() {
     let plan = planning::plan(&start, &model, Moment::ORIGIN).unwrap();
     assert!(plan.steps.iter().all(|step| step.host != host(2)));
     assert_eq!(
-        plan.blast_radius,
+        plan.blast_radius(),
         [
             "rabbit@rabbit-node3 stays down, because its data directory is gone, so it would start \
              blank: data held only there is unavailable"

@@ -143,7 +143,7 @@ async fn remaining_sessions_are_closed_at_the_deadline() {
     let now = Moment::ORIGIN;
     let plan = planning::plan(&action, &busy().model(now), now).unwrap();
     assert_eq!(
-        plan.blast_radius[0],
+        plan.blast_radius()[0],
         "mq-node3 gets no new clients; its 4 sessions can continue for 1m30s, then the rest are \
          closed: their clients reconnect, and unacknowledged messages are redelivered"
     );

@@ -2,7 +2,7 @@
 
 use rmqtop_executor::journal;
 use rmqtop_model::{Aim, Inventory, Moment, QueueName, QueueType, VhostName};
-use rmqtop_runbooks::documents::{export, run_report};
+use rmqtop_runbooks::documents::{self, run_report};
 use rmqtop_runbooks::{Action, Plan, RunOutcome, Selection, Step, Ways};
 use rmqtop_testkit::cluster::{Cluster, node};
 use rmqtop_testkit::doubles::{Act, Reply, World, act, confirmed, execute, plan, resume};
@@ -69,7 +69,7 @@ fn a_script_that_cannot_do_the_work_fails() {
         sudo: &BTreeSet::new(),
         inventory: &Inventory::default(),
     };
-    let script = export::plan_script(&plan, ways, &Aim::default());
+    let script = documents::script::for_plan(&plan, ways, &Aim::default());
     let ended = Command::new("sh").args(["-c", &script]).output().unwrap();
     assert_eq!(ended.status.code(), Some(2), "{script}");
     assert!(String::from_utf8_lossy(&ended.stderr).contains("step 1"));

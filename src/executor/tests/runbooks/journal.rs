@@ -3,9 +3,10 @@
 
 use proptest::prelude::*;
 use rmqtop_executor::{Audit, Durability, Journal, JournalError, StateDir, Tail, journal};
-use rmqtop_model::RunId;
-use rmqtop_runbooks::RunEvent;
+use rmqtop_model::{QueueName, RunId};
+use rmqtop_runbooks::{Effect, Plan, RunEvent, RunEventKind, RunRecord, Weight};
 use rmqtop_testkit::doubles::{Act, Ran, World, restart};
+use serde_json::json;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
@@ -181,4 +182,62 @@ fn a_run_that_never_began_leaves_no_journal() {
     let run = RunId("20261122-140231-7f3a".to_owned());
     drop(Journal::create(&state, &run).unwrap());
     assert_eq!(fs::read_dir(state.runs()).unwrap().count(), 0);
+}
+
+/// The first event of a run, as it is printed. That is also what 0.4.0 stored.
+async fn announcement() -> serde_json::Value {
+    let (ran, ..) = a_run().await;
+    serde_json::to_value(&ran.journal()[0]).unwrap()
+}
+
+fn plan_of(event: &serde_json::Value) -> Plan {
+    let event = journal::parse_event(&event.to_string()).unwrap();
+    RunRecord::fold(&[event]).unwrap().plan
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_is_read_back_with_the_weights_of_its_effects() {
+    let mut plan = plan_of(&announcement().await);
+    let weights = [Weight::Loss, Weight::Interruption, Weight::Background];
+    plan.effects = weights
+        .map(|weight| Effect::new(weight, format!("{weight:?}")))
+        .into();
+    let (ran, ..) = a_run().await;
+    let run = RunId("20270101-000000-0000".to_owned());
+    let event = RunEvent {
+        run: run.clone(),
+        what: RunEventKind::Announced {
+            plan: Box::new(plan.clone()),
+            who: "ops@desk".to_owned(),
+            definitions: Vec::new(),
+        },
+        ..ran.journal().remove(0)
+    };
+    let mut written = Journal::create(&ran.state, &run).unwrap();
+    written.append(&event, Durability::Synced).unwrap();
+    let read = journal::record(&ran.state, &run).unwrap().plan;
+    assert!(read.effects.iter().map(|effect| effect.weight).eq(weights));
+    assert_eq!(read, plan);
+    assert_eq!(read.digest(), plan.digest());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_old_effect_may_be_a_loss() {
+    let mut event = announcement().await;
+    event["what"]["plan"]["blast_radius"] = json!(["orders is deleted"]);
+    assert_eq!(
+        plan_of(&event).effects,
+        [Effect::new(Weight::Unranked, "orders is deleted")]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_old_action_names_a_single_queue() {
+    let mut event = announcement().await;
+    event["what"]["plan"]["action"] =
+        json!({ "runbook": "queue-move", "vhost": "/", "queue": "a", "to": "b", "limit": 0 });
+    assert_eq!(
+        plan_of(&event).action.source_queues(),
+        [QueueName::new("a")]
+    );
 }

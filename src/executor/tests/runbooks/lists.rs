@@ -108,7 +108,7 @@ fn no_member_is_removed_if_the_list_is_incomplete() {
 #[test]
 fn an_incomplete_list_gives_a_lower_bound_for_what_a_stop_affects() {
     let action = Action::RestartApp { node: node(2) };
-    let blast = plan(&action, &unseen()).unwrap().blast_radius;
+    let blast = plan(&action, &unseen()).unwrap().blast_radius();
     let bound = "0 of 2 queues are visible to mon: more queues may be affected than are named here";
     assert!(blast.iter().any(|line| line == bound), "{blast:#?}");
 }
@@ -127,7 +127,7 @@ fn an_unknown_message_count_is_not_zero(#[case] each: Option<u64>, #[case] all: 
         queue.messages = each.unwrap_or(queue.messages);
     }
     let action = Action::Leave { node: node(2) };
-    let blast = plan(&action, &cluster).unwrap().blast_radius.join("; ");
+    let blast = plan(&action, &cluster).unwrap().blast_radius().join("; ");
     let words =
         format!("with an unknown number of messages (the cluster recently had {all} in all)");
     assert!(blast.contains(&words), "{words} in {blast}");
@@ -139,7 +139,7 @@ fn a_member_counts_its_own_connections() {
     let mut cluster = only_there();
     cluster.connections = vec![9, 2, 17];
     let action = Action::RestartApp { node: node(2) };
-    let blast = plan(&action, &cluster).unwrap().blast_radius;
+    let blast = plan(&action, &cluster).unwrap().blast_radius();
     assert!(
         blast.contains(&"17 connections close".to_owned()),
         "{blast:#?}"

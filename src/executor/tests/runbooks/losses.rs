@@ -43,7 +43,7 @@ fn assert_ranked(words: &str) {
 #[case(Action::Forget { node: node(2), via: None })]
 #[case(Action::RestartApp { node: node(2) })]
 fn a_plan_names_the_fullest_durable_queues(#[case] action: Action) {
-    assert_ranked(&plan(&action, &busy()).blast_radius.join("\n"));
+    assert_ranked(&plan(&action, &busy()).blast_radius().join("\n"));
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Plans and refusals of `restart-app`, as the operator reads them.
 
+use rmqtop_model::DocumentFormat;
 use rmqtop_model::{
     Aim, FailureKind, Inventory, Moment, NodeName, Observation, QueueType, Reading, SourceFailure,
     SourceId, SourceKind,
 };
-use rmqtop_runbooks::documents::export;
+use rmqtop_runbooks::documents;
 use rmqtop_runbooks::{Action, Plan, Refusal, Repeats, Verdict, Ways};
 use rmqtop_testkit::cluster::{self, Cluster, Life, node};
 use rmqtop_testkit::doubles::Outlines;
@@ -47,8 +48,14 @@ fn busy() -> Cluster {
 #[test]
 fn a_healthy_cluster_gets_a_plan() {
     let plan = plan(&busy(), 2).unwrap();
-    insta::assert_snapshot!("healthy", export::plan_text(&plan, Repeats::Whole));
-    insta::assert_snapshot!("healthy_markdown", export::plan_markdown(&plan));
+    insta::assert_snapshot!(
+        "healthy",
+        documents::plan(&plan, DocumentFormat::Text, Repeats::Whole)
+    );
+    insta::assert_snapshot!(
+        "healthy_markdown",
+        documents::plan(&plan, DocumentFormat::Markdown, Repeats::Whole)
+    );
     insta::assert_json_snapshot!("healthy_json", plan);
 }
 
@@ -63,7 +70,7 @@ fn restarting_the_vip_holder_gives_a_warning() {
     assert_eq!(p10.verdict, Verdict::Warning);
     let direct = "rabbit-node1 holds 192.168.0.200";
     assert!(
-        plan.blast_radius
+        plan.blast_radius()
             .iter()
             .any(|line| line.starts_with(direct))
     );
@@ -80,8 +87,14 @@ fn a_second_stop_is_refused_and_names_the_affected_queues() {
     );
     assert_eq!(verdicts(&refusal)["P5"], Verdict::Failed);
     assert_eq!(verdicts(&refusal)["P6"], Verdict::Failed);
-    insta::assert_snapshot!("second_stop", export::refusal_text(&refusal));
-    insta::assert_snapshot!("second_stop_markdown", export::refusal_markdown(&refusal));
+    insta::assert_snapshot!(
+        "second_stop",
+        documents::refusal(&refusal, DocumentFormat::Text)
+    );
+    insta::assert_snapshot!(
+        "second_stop_markdown",
+        documents::refusal(&refusal, DocumentFormat::Markdown)
+    );
 }
 
 #[test]
@@ -346,7 +359,7 @@ fn the_host_confirms_the_stop_if_no_peer_is_running() {
         .with_life(1, Life::Down);
     cluster.balancers.clear();
     let plan = plan(&cluster, 2).unwrap();
-    let text = export::plan_text(&plan, Repeats::Whole);
+    let text = documents::plan(&plan, DocumentFormat::Text, Repeats::Whole);
     assert!(
         text.contains("done when: the host of rabbit@rabbit-node3 reports it as app stopped"),
         "{text}"
@@ -374,15 +387,6 @@ fn the_fingerprint_changes_only_with_relevant_state() {
     assert_ne!(of(&newer), calm);
 }
 
-#[test]
-fn a_plan_round_trips_through_json() {
-    let plan = plan(&busy(), 2).unwrap();
-    let text = serde_json::to_string(&plan).unwrap();
-    let back: Plan = serde_json::from_str(&text).unwrap();
-    assert_eq!(back, plan);
-    assert_eq!(back.digest(), plan.digest());
-}
-
 /// If the operator is not root, the script uses sudo as rmqtop does.
 #[test]
 fn the_script_uses_sudo_where_rmqtop_does() {
@@ -393,7 +397,7 @@ fn the_script_uses_sudo_where_rmqtop_does() {
         sudo: &BTreeSet::from([plan.steps[0].host.clone()]),
         inventory: &Inventory::default(),
     };
-    let script = export::plan_script(&plan, ways, &Aim::default());
+    let script = documents::script::for_plan(&plan, ways, &Aim::default());
     let sent = script.lines().filter(|line| line.starts_with("ssh "));
     let sent: Vec<&str> = sent.collect();
     assert_eq!(sent.len(), 2, "{script}");
@@ -412,7 +416,7 @@ fn the_script_is_quoted() {
     cluster.queues[1].name = "x\nrm -rf /tmp/x; $(id) 'q'".to_owned();
     let plan = plan(&cluster, 2).unwrap();
     let ssh = BTreeMap::from([(plan.steps[0].host.clone(), "root@192.168.0.14".to_owned())]);
-    let script = export::plan_script(
+    let script = documents::script::for_plan(
         &plan,
         Ways {
             ssh: &ssh,

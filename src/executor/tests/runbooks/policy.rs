@@ -6,7 +6,7 @@ use rmqtop_model::{
     Aim, ApplyTo, Definition, Inventory, Model, Moment, PolicyName, PolicyRule, QueueName,
     QueueType, Shown, SourceKind, VhostName,
 };
-use rmqtop_runbooks::documents::export;
+use rmqtop_runbooks::documents;
 use rmqtop_runbooks::{
     Action, Consent, Plan, Refusal, RunEventKind, RunOutcome, Verdict, Ways, planner,
 };
@@ -96,7 +96,7 @@ pub(crate) fn accepting(action: &Action, model: &Model) -> (Plan, bool) {
 fn a_plan_says_what_a_limit_destroys(#[case] definition: &str, #[case] loss: Option<&str>) {
     let action = set(rule("limit", "^orders", 0, definition));
     let (plan, was_refused) = accepting(&action, &with_queues().surveyed(Moment::ORIGIN));
-    let said = plan.blast_radius.join("\n");
+    let said = plan.blast_radius().join("\n");
     assert_eq!(was_refused, said.contains(" be dropped from"), "{said}");
     assert!(said.contains(loss.unwrap_or_default()), "{said}");
     assert_eq!(
@@ -148,7 +148,7 @@ fn a_script_contains_the_whole_request_but_no_password() {
     };
     assert_snapshot!(
         "policy_script",
-        export::plan_script(&plan, ways, &Aim::default())
+        documents::script::for_plan(&plan, ways, &Aim::default())
     );
 }
 
@@ -432,7 +432,7 @@ async fn mirrors_are_synchronised_and_waited_for() {
     let mut cluster = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0, 1]);
     cluster.lagging = vec!["orders".to_owned()];
     let plan = planned(&cluster, &sync("orders")).unwrap();
-    assert!(plan.blast_radius[0].contains("accepts and delivers nothing"));
+    assert!(plan.blast_radius()[0].contains("accepts and delivers nothing"));
     let minutes = Duration::from_secs(600);
     let world = World::new(cluster, [Act::new(Some(minutes), Reply::Exit(204))]);
     let ran = act(world, &sync("orders")).await;
@@ -467,6 +467,6 @@ fn queues_without_mirrors_have_nothing_to_synchronise() {
 #[case(r#"{"ha-mode":"all"}"#, "until you run mirror-sync")]
 fn a_plan_says_what_mirroring_does_to_existing_queues(#[case] keys: &str, #[case] words: &str) {
     let plan = planned(&with_queues(), &set(rule("ha", "^", 0, keys))).unwrap();
-    let effects = plan.blast_radius.join("\n");
+    let effects = plan.blast_radius().join("\n");
     assert!(effects.contains(words), "{effects}");
 }

@@ -54,7 +54,7 @@ fn a_queue_that_is_down_still_has_its_policy(
         ..QueueFacts::clone(&page.rows[0])
     };
     model.queues.succeed(page, NOW);
-    let said = plan_for(length, &model).blast_radius.join("\n");
+    let said = plan_for(length, &model).blast_radius().join("\n");
     assert!(said.contains(effect), "{said}");
     assert_eq!(said.contains("misses this change"), version == "3.10.8");
 }
@@ -68,7 +68,7 @@ fn a_change_that_a_queue_missed_is_not_done(#[case] old: Option<u32>, #[case] ne
     assert!(plan_for(new, &model).steps[0].change.is_some());
     model.queues.succeed(cluster(old).queue_page(), NOW);
     let plan = plan_for(new, &model);
-    assert!(plan.blast_radius[0].contains("has not reached orders"));
+    assert!(plan.blast_radius()[0].contains("has not reached orders"));
     let step = &plan.steps[0];
     assert_eq!((&step.change, &step.already), (&None, &step.after));
 }
@@ -83,6 +83,6 @@ fn an_operator_policy_is_found_if_the_list_omits_it(#[case] pattern: &str, #[cas
     model
         .operator_policies
         .succeed(operators.policy_rows(), NOW);
-    let said = plan_for(Some(90), &model).blast_radius.join("\n");
+    let said = plan_for(Some(90), &model).blast_radius().join("\n");
     assert_eq!(said.contains("the lower limit wins: orders"), applies);
 }

@@ -22,7 +22,7 @@ fn effects(cluster: &Cluster, action: &Action) -> String {
     let mut model = cluster.surveyed(NOW);
     model.apply(cluster.look_into(&Subject::Vhost(VhostName::new("/")), NOW));
     let (plan, _) = crate::policy::accepting(action, &model);
-    plan.blast_radius.join("\n")
+    plan.blast_radius().join("\n")
 }
 
 fn set(definition: &str) -> Action {

@@ -381,7 +381,7 @@ fn a_lost_member_that_did_not_stop_last_is_left_out() {
     let sends = plan.steps.iter().filter(|step| step.change.is_some());
     let hosts: Vec<_> = sends.map(|step| step.host.clone()).collect();
     assert_eq!(hosts, [host(2), host(1)]);
-    assert!(plan.blast_radius[0].contains("rabbit@rabbit-node1 stays down"));
+    assert!(plan.blast_radius()[0].contains("rabbit@rabbit-node1 stays down"));
 }
 
 /// The journal of the stop is found again, and compared with what the disks record.

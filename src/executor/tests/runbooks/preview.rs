@@ -68,7 +68,7 @@ fn in_force(cluster: &Cluster) -> Vec<(String, Option<Shown>, Option<Shown>)> {
 fn told(cluster: &Cluster, action: &Action) -> Vec<String> {
     let now = Moment::ORIGIN;
     let plan = planning::plan(action, &cluster.surveyed(now), now).unwrap();
-    plan.blast_radius
+    plan.blast_radius()
 }
 
 /// The plan names each queue whose policy changes, with its old and new policy, and no other queue.

@@ -95,7 +95,7 @@ fn a_proxy_without_addresses_is_named_and_left_alone() {
     let model = edited(&proxy_to(1883), |servers| servers[2].address = None);
     let plan = planning::plan(&leave(), &model, NOW).unwrap();
     assert_eq!(commanded(&plan), [AMQP]);
-    let words = plan.blast_radius.join("\n");
+    let words = plan.blast_radius().join("\n");
     assert!(
         words.contains("does not show where it sends the clients of second"),
         "{words}"
@@ -176,7 +176,7 @@ fn lb_server_acts_on_names(
     let plan = planning::plan(&action, &model, NOW).unwrap();
     assert_eq!(commanded(&plan), expected);
     assert_eq!(
-        plan.blast_radius
+        plan.blast_radius()
             .concat()
             .contains("lb-server second/mq-node3 drain"),
         advises
@@ -189,7 +189,7 @@ fn the_last_server_of_a_proxy_is_named() {
         second_out: vec![(0, 0), (0, 1)],
         ..proxy_to(1883)
     };
-    let words = plan(&restart(), &cluster).blast_radius.join("\n");
+    let words = plan(&restart(), &cluster).blast_radius().join("\n");
     assert!(
         words.contains("HAProxy on rabbit-node1 has no server for second"),
         "{words}"

@@ -200,7 +200,7 @@ fn several_queues_get_a_step_each_and_share_the_room_of_the_target() {
         ]
     );
     assert!(
-        plan.blast_radius[0]
+        plan.blast_radius()[0]
             .starts_with("20 ready messages will move from orders (10) and paid (10)")
     );
     let refusal = moving(&action, r#"{"x-max-length":19}"#).unwrap_err();
@@ -209,7 +209,7 @@ fn several_queues_get_a_step_each_and_share_the_room_of_the_target() {
     let plan = moving(&shift("empty paid", "orders", 0), "{}").unwrap();
     assert_eq!(plan.steps.len(), 1);
     assert!(
-        plan.blast_radius
+        plan.blast_radius()
             .concat()
             .contains("no message is ready: empty")
     );
@@ -226,18 +226,9 @@ fn chosen_messages_are_sought_in_the_whole_queue() {
     assert_eq!(plan.steps[0].title, "move 1 message from paid to empty");
     assert!(plan.picks_messages());
     let plan = with_arguments(&cluster, &action, r#"{"x-delivery-limit":-1}"#).unwrap();
-    let effects = plan.blast_radius.join("\n");
+    let effects = plan.blast_radius().join("\n");
     assert!(effects.contains("up to 1001 messages of paid"), "{effects}");
     assert!(effects.contains("to the end of paid"), "{effects}");
-}
-
-#[test]
-fn an_older_journal_names_a_single_queue() {
-    let old = r#"{"runbook":"queue-move","vhost":"/","queue":"a","to":"b","limit":0}"#;
-    assert_eq!(
-        serde_json::from_str::<Action>(old).unwrap(),
-        shift("a", "b", 0)
-    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -95,7 +95,7 @@ fn a_host_without_a_member_is_not_rebooted() {
     model.inventory.hosts.push(front);
     let plan = plan_on(&model, &[]).unwrap();
     let words = "only the members' hosts reboot: rabbit-node8 stays as it is".to_owned();
-    assert!(plan.blast_radius.contains(&words), "{plan:#?}");
+    assert!(plan.blast_radius().contains(&words), "{plan:#?}");
     assert!(plan.steps.iter().all(|step| step.host != host(7)));
 }
 

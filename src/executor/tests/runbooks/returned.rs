@@ -90,11 +90,11 @@ fn a_forgotten_member_is_stopped_wiped_and_joined(#[case] life: Life) {
     ]);
     assert_eq!(ids(&plan), expected);
     assert!(
-        plan.blast_radius
+        plan.blast_radius()
             .iter()
             .any(|line| line.contains("mnesia.bak-") && line.contains("until you delete it")),
         "{:?}",
-        plan.blast_radius
+        plan.blast_radius()
     );
 }
 

@@ -230,7 +230,7 @@ fn a_non_member_server_taken_out_by_hand_stays_out() {
     for action in [join(), rejoin] {
         let plan = plan(&action, &cluster);
         assert!(!plan.steps.iter().any(|step| step.id.starts_with("lb-")));
-        let words = plan.blast_radius.join("\n");
+        let words = plan.blast_radius().join("\n");
         for on in ["rabbit-node1", "rabbit-node2"] {
             let line = format!(
                 "HAProxy on {on} keeps mq-node3 of rabbit@rabbit-node3 in MAINT (no run in the \
@@ -304,7 +304,7 @@ fn a_load_balancer_without_a_socket_is_named() {
             .filter(|id| id.starts_with("lb-"))
             .collect();
         assert_eq!(out, ["lb-out-rabbit-node1"]);
-        let words = plan.blast_radius.join("\n");
+        let words = plan.blast_radius().join("\n");
         assert!(
             words.contains(
                 "HAProxy on rabbit-node2 accepts no commands (your configuration has no \
@@ -320,7 +320,7 @@ fn a_load_balancer_without_a_socket_is_named() {
     }
     let mut cluster = Cluster::healthy();
     cluster.balancers = Vec::new();
-    let words = plan(&leave(), &cluster).blast_radius.join("\n");
+    let words = plan(&leave(), &cluster).blast_radius().join("\n");
     assert!(!words.contains("HAProxy"), "{words}");
 }
 
@@ -341,7 +341,8 @@ fn a_haproxy_that_accepts_no_commands_gets_none(#[case] action: Action, #[case] 
     let mut told = plan.steps.iter().filter(|step| is_told(step));
     assert!(told.all(|step| step.host == host(0)));
     let evidence = plan.preflight.iter().flat_map(|check| &check.evidence);
-    let mut words = plan.blast_radius.iter().chain(evidence);
+    let effects = plan.blast_radius();
+    let mut words = effects.iter().chain(evidence);
     assert!(
         words.any(|line| line.contains("HAProxy on rabbit-node2") && line.contains(&why)),
         "{plan:?}"

@@ -1,7 +1,7 @@
 //! Each escaper's output is read back by a parser that is not ours.
 
 use super::*;
-use crate::text::markdown::{Markdown, Markup};
+use crate::text::document::{Document, DocumentFormat, Markup};
 use proptest::prelude::*;
 use pulldown_cmark::{Event, Options, Parser};
 
@@ -57,7 +57,7 @@ proptest! {
     fn text_adds_no_element_to_a_document(text in HOSTILE) {
         prop_assume!(!text.trim().is_empty());
         let elements = |text: &str| {
-            let mut document = Markdown::new(text);
+            let mut document = Document::titled(DocumentFormat::Markdown, text);
             document.section(text);
             document.paragraph(text);
             document.numbered_item(1, text);

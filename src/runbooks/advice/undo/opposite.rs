@@ -194,12 +194,12 @@ pub(super) fn complete_return(
             .filter(|step| !is_planned(step))
             .count()
     {
-        draft.effects.push(Effect::interruption("its servers stay out on a load balancer that cannot be read now; undo the run again later"));
+        draft.plan.effects.push(Effect::interruption("its servers stay out on a load balancer that cannot be read now; undo the run again later"));
     }
     let mut steps = rotation::used_again(target, &orders);
     steps.truncate(orders.len());
     if unfinished.action.spec().group == Group::Membership {
-        restore_replicas(target, &mut steps, &mut draft.effects);
+        restore_replicas(target, &mut steps, &mut draft.plan.effects);
     }
     // The wait for the load balancers stays last.
     let end = draft
@@ -213,6 +213,7 @@ pub(super) fn complete_return(
         .steps
         .splice(end..end, contained::as_sent(steps, &asked.model.inventory));
     draft
+        .plan
         .effects
         .push(Effect::change(format!("{node} goes back into service")).leading());
 }

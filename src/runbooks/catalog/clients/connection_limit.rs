@@ -6,8 +6,8 @@ use crate::conditions::judge::vhost::limit_words;
 use crate::effects::effect::Kind;
 use crate::prelude::*;
 use crate::steps::request::{Expected, Proof, RequestStep};
+use rmqtop_commands::Request;
 use rmqtop_commands::broker::api::request::limits_path;
-use rmqtop_commands::{Method, Request, Right};
 use rmqtop_model::LimitOwner;
 use rmqtop_model::definitions::policy::given_name;
 use serde_json::json;
@@ -88,26 +88,15 @@ fn words(limit: Option<u64>) -> Shown {
 
 pub(crate) fn step(target: Target<'_>, id: &str, owner: &LimitOwner, limit: Option<u64>) -> Step {
     let field = "/value/max-connections".to_owned();
-    let (method, expected) = match limit {
-        Some(most) => (
-            Method::Put,
-            Expected::Present([(field, json!(most))].into_map()),
-        ),
-        None => (Method::Delete, Expected::Unset(field)),
+    let expected = match limit {
+        Some(most) => Expected::Present([(field, json!(most))].into_map()),
+        None => Expected::Unset(field),
     };
     RequestStep {
         id: id.to_owned(),
         title: format!("set the connection limit of {owner} to {}", words(limit)),
         deadline: DEADLINE,
-        request: Request {
-            method,
-            path: format!("{}/max-connections", limits_path(owner)),
-            body: limit.map(|most| json!({ "value": most })),
-            right: Right::Administrator,
-            disrupts: Vec::new(),
-            is_repeatable: true,
-            password: None,
-        },
+        request: Request::limit_connections(owner, limit),
         proof: Proof {
             goal: limit_words(owner, limit),
             path: limits_path(owner),

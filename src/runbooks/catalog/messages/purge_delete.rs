@@ -201,13 +201,13 @@ pub(crate) fn purge(
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
-    let mut plan = if queue_choice::needs_amqp(target.action) {
+    let mut draft = if queue_choice::needs_amqp(target.action) {
         saving_removal::purge(target, (vhost, &queues), consent)
     } else {
         purge_whole(target, vhost, &queues)
     }?;
-    plan.effects.extend(spared);
-    Ok(plan)
+    draft.plan.effects.extend(spared);
+    Ok(draft)
 }
 
 fn purge_whole(
@@ -298,7 +298,7 @@ pub(crate) fn delete(
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let (queues, spared) = queue_choice::queues(target, vhost)?;
-    let mut plan = if queue_choice::needs_amqp(target.action) {
+    let mut draft = if queue_choice::needs_amqp(target.action) {
         saving_removal::delete(target, (vhost, &queues), only, consent)
     } else {
         delete_whole(target, vhost, &queues, only, consent).map_err(|refusal| Refusal {
@@ -308,8 +308,8 @@ pub(crate) fn delete(
             ..refusal
         })
     }?;
-    plan.effects.extend(spared);
-    Ok(plan)
+    draft.plan.effects.extend(spared);
+    Ok(draft)
 }
 
 /// Whether the messages in the statistics may have gone since, as just after a purge. Only a classic queue counts when

@@ -157,7 +157,7 @@ pub(crate) fn majority(
         );
     }
     let copies = copies(members);
-    let mut plan = policy::set(target, &majority_rule(vhost, pattern, members), consent)?;
+    let mut draft = policy::set(target, &majority_rule(vhost, pattern, members), consent)?;
     let why = [
         Effect::change(format!(
             "{copies} copies are a majority of {members} members; run it again when members come or go"
@@ -167,8 +167,8 @@ pub(crate) fn majority(
          is blocked by copying; mirror-sync QUEUE copies the rest at a time that suits you",
         ),
     ];
-    plan.effects.extend(why);
-    Ok(plan)
+    draft.plan.effects.extend(why);
+    Ok(draft)
 }
 
 /// Synchronises the mirrors of one queue, and waits until they are done.

@@ -58,7 +58,7 @@ pub(super) fn complete(target: Target<'_>, mut draft: Draft) -> Draft {
         return draft;
     };
     let Ok(rows) = looked_up(target, &listed(vhost)) else {
-        draft.effects.push(Effect::change(
+        draft.plan.effects.push(Effect::change(
             "any topic permissions on the exchange go for good: they could not be listed",
         ));
         return draft;
@@ -74,7 +74,7 @@ pub(super) fn complete(target: Target<'_>, mut draft: Draft) -> Draft {
     if users.is_empty() {
         return draft;
     }
-    draft.effects.push(Effect::change(format!(
+    draft.plan.effects.push(Effect::change(format!(
         "the topic permissions of {} go with the exchange",
         some(users)
     )));

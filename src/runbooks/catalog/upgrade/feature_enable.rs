@@ -5,6 +5,7 @@ use crate::catalog::policy::{asks, changing};
 use crate::conditions::judge::upgrade::{flag_enabled, flags};
 use crate::prelude::*;
 use rmqtop_commands::ApiCall;
+use rmqtop_commands::Request;
 use rmqtop_model::Resource;
 use rmqtop_model::cluster::upgrade_paths::KHEPRI_FLAG;
 use rmqtop_model::definitions::policy::given_name;
@@ -96,7 +97,7 @@ pub(crate) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Draft, Refusal
             &format!("enable {flag}"),
             format!("enable {flag}"),
             DEADLINE,
-            ApiCall::EnableFlag { flag: flag.clone() },
+            ApiCall::Request(Request::enable_flag(flag)),
         )
         .proved_by([Question::flag_enabled(flag)])
     });

@@ -367,9 +367,10 @@ fn moved(
         step.after.push(proof.clone());
     }
     draft
+        .plan
         .effects
         .extend(effects(old, arguments).into_iter().chain(forecast));
-    draft.effects.extend(relocation);
+    draft.plan.effects.extend(relocation);
     Ok(draft.undone_with(way_back(args, old, arguments)))
 }
 

@@ -3,6 +3,7 @@
 use crate::catalog::policy::{VHOST, asks, changing};
 use crate::prelude::*;
 use rmqtop_commands::ApiCall;
+use rmqtop_commands::Request;
 use rmqtop_commands::shell::argv::quoted;
 use rmqtop_model::definitions::policy::given_name;
 use rmqtop_model::{BrokerLink, LinkKind};
@@ -93,23 +94,18 @@ pub(crate) fn plan(target: Target<'_>, vhost: &VhostName, name: &Shown) -> Resul
     let steps = (1..)
         .zip(links)
         .filter_map(|(number, link): (u32, &BrokerLink)| {
-            let call = match link.kind {
-                LinkKind::Shovel => ApiCall::RestartShovel {
-                    vhost: vhost.clone(),
-                    name: name.clone(),
-                },
-                LinkKind::Federation => ApiCall::RestartLink {
-                    vhost: vhost.clone(),
-                    id: link.id.clone()?,
-                    node: link.node.clone()?,
-                },
+            let request = match link.kind {
+                LinkKind::Shovel => Request::restart_shovel(vhost, name),
+                LinkKind::Federation => {
+                    Request::restart_link(vhost, link.id.as_ref()?, link.node.as_ref()?)
+                }
             };
             let step = asks(
                 target,
                 &format!("restart-{number}"),
                 format!("restart the {}", link.title()),
                 DEADLINE,
-                call,
+                ApiCall::Request(request),
             );
             let since = link.since.clone().filter(|_| link.runs());
             let runs = Question::link_runs(vhost, name, &link.serves, since);

@@ -3,8 +3,8 @@
 use crate::catalog::policy::{VHOST, changing};
 use crate::prelude::*;
 use crate::steps::request::{Expected, Proof, RequestStep};
+use rmqtop_commands::Request;
 use rmqtop_commands::broker::api::path;
-use rmqtop_commands::{Disrupts, Method, Request, Right};
 use rmqtop_model::{LimitOwner, Resource};
 use serde_json::json;
 
@@ -57,15 +57,7 @@ fn step(target: Target<'_>, vhost: &VhostName, node: &NodeName) -> Step {
         id: format!("start {node}"),
         title: format!("start the vhost {vhost} on {node}"),
         deadline: DEADLINE,
-        request: Request {
-            method: Method::Post,
-            path: format!("{object}/start/{node}"),
-            body: Some(json!({})),
-            right: Right::Administrator,
-            disrupts: vec![Disrupts::QueuesOn(node.clone())],
-            is_repeatable: false,
-            password: None,
-        },
+        request: Request::start_vhost(vhost, node),
         proof: Proof {
             goal: format!("{vhost} runs on {node}"),
             path: object,

@@ -35,7 +35,7 @@ impl<'a> Checks<'a> {
 
     /// Runs a check.
     pub(crate) fn make(&mut self, check: &Check, target: Target<'_>) {
-        let answer = (check.judge)(target);
+        let answer = check.answer(target);
         self.found(check, answer);
     }
 
@@ -60,7 +60,7 @@ impl<'a> Checks<'a> {
     pub(crate) fn make_each(&mut self, check: &Check, targets: &[Target<'_>]) {
         let answers = targets
             .iter()
-            .map(|target| (*target, (check.judge)(*target)));
+            .map(|target| (*target, check.answer(*target)));
         let mut answers: Vec<_> = answers.collect();
         let verdicts = answers.iter().map(|(_, answer)| answer.verdict);
         let gravest = verdicts.map(gravity).max();
@@ -121,7 +121,7 @@ impl<'a> Checks<'a> {
         }
         self.make_all([&FRESH, &CAPABILITY], target);
         on_partition(self, &PARTITION, target);
-        self.make_all(STOPPING.map(|(check, _)| check), target);
+        self.make_all(STOPPING, target);
     }
 
     /// The checks before a member is removed for good, whether it runs or not.
@@ -146,7 +146,7 @@ impl<'a> Checks<'a> {
         };
         self.make_all([&FRESH, &CAPABILITY], target);
         self.skip(&PARTITION, idle);
-        for (check, _) in STOPPING {
+        for check in STOPPING {
             self.skip(check, idle);
         }
     }
@@ -261,7 +261,7 @@ impl<'a> Checks<'a> {
             fingerprint: fingerprint::of(&basis),
             basis,
             preflight: self.take(),
-            blast_radius: Vec::new(),
+            effects,
             assessed: None,
             steps: contained::as_sent(steps, &model.inventory),
             stop: None,
@@ -272,7 +272,6 @@ impl<'a> Checks<'a> {
         };
         Ok(Draft {
             plan,
-            effects,
             forecast,
             stage: None,
             rests_on_statistics: false,

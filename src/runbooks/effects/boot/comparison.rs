@@ -50,7 +50,7 @@ fn digest_of(policy: &Policy) -> String {
 
 /// Adds the questions to the last step. `imported` has the labels of the policies that a start will change.
 pub(super) fn complete(draft: &mut Draft, imported: BTreeSet<String>, model: &Model, now: Moment) {
-    let Draft { plan, effects, .. } = draft;
+    let plan = &mut draft.plan;
     if !plan.steps.last().is_some_and(Step::is_verification) {
         return;
     }
@@ -58,12 +58,12 @@ pub(super) fn complete(draft: &mut Draft, imported: BTreeSet<String>, model: &Mo
     if no_alarms(model, now).decided().is_some() {
         questions.push(Question::alarms_kept(model.alarms(now)));
     } else {
-        effects.push(Effect::background(
+        plan.effects.push(Effect::background(
             "the alarms are not known, so they are not compared afterwards",
         ));
     }
     if model.policies.last().is_none() {
-        effects.push(Effect::background(
+        plan.effects.push(Effect::background(
             "the policies are not known, so they are not compared afterwards",
         ));
     }

@@ -1,5 +1,4 @@
-//! The JSON of a run's outcome. A partial run is `done` with one more field, so that scripts and earlier releases still
-//! read it.
+//! The JSON of a run's outcome. A partial run is `done` with one more field, as the manual promises to scripts.
 
 use super::{RunOutcome, Shortfall};
 use serde::{Deserialize, Serialize};

@@ -8,7 +8,7 @@ use rmqtop_model::procedure::filled;
 use rmqtop_model::text::secrets::mask;
 use rmqtop_model::text::shown_lines;
 use rmqtop_model::text::words::count;
-use rmqtop_model::{Markdown, Markup, Shown, Task};
+use rmqtop_model::{Document, DocumentFormat, Markup, Shown, Task};
 use std::fmt::Write;
 
 /// Said wherever a command is about to run.
@@ -213,7 +213,7 @@ impl ProcedureRecord {
 
     /// For a ticket. An outline has no run yet.
     pub fn markdown(&self) -> String {
-        let mut document = Markdown::new(&self.procedure.title);
+        let mut document = Document::titled(DocumentFormat::Markdown, &self.procedure.title);
         document.item(format!("Cluster: {}", self.source.cluster));
         document.item(format!("File: {}", self.source.file.display()));
         let has_begun = self.attempts.iter().any(|attempts| !attempts.is_empty());
@@ -227,7 +227,7 @@ impl ProcedureRecord {
         }
         for (index, step, task) in self.steps() {
             let number = index + 1;
-            document.section(match &step.title {
+            document.section(&match &step.title {
                 Some(title) => format!("Step {number}: {}", filled(title, &self.source.values)),
                 None => format!("Step {number}"),
             });

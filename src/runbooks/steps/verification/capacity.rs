@@ -37,7 +37,7 @@ pub fn weigh(draft: &mut Draft, survey: &PortSurvey, model: &Model, now: Moment)
             (_, None) => continue,
         };
         let effect = Effect::interruption(words).of_kind(Kind::Outage);
-        draft.effects.push(effect.transient());
+        draft.plan.effects.push(effect.transient());
     }
 }
 

@@ -101,10 +101,15 @@ pub fn complete(draft: &mut Draft, survey: &PortSurvey, model: &Model, now: Mome
     tests.retain(|test| !shut.iter().any(|port| port.is_same(&test.port)));
     if draft.forecast.takes_away {
         let emptied = baseline.drop_shut(&mut tests, end);
-        let has_outage = draft.effects.iter().any(|named| named.kind == Kind::Outage);
+        let has_outage = draft
+            .plan
+            .effects
+            .iter()
+            .any(|named| named.kind == Kind::Outage);
         if !emptied.is_empty() && !has_outage {
             let words = format!("no server is left for {}", some(emptied));
             draft
+                .plan
                 .effects
                 .push(Effect::interruption(words).of_kind(Kind::Outage));
         }
@@ -115,10 +120,12 @@ pub fn complete(draft: &mut Draft, survey: &PortSurvey, model: &Model, now: Mome
         draft.plan.preflight.push(check);
     } else {
         draft
+            .plan
             .effects
             .extend(failures.into_iter().map(Effect::background));
     }
     draft
+        .plan
         .effects
         .extend(baseline.unseen(&tests).into_iter().map(Effect::background));
     if tests.is_empty() {

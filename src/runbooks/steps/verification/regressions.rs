@@ -179,7 +179,10 @@ pub fn accept(plan: &mut Plan, first: usize, trials: &[PortTrial]) -> Vec<Effect
     }
     let unseen = describe(&doubtful).into_iter();
     lines.extend(unseen.map(|line| format!("no longer verified: {line}")));
-    plan.blast_radius.extend(lines.iter().cloned());
-    let effects = lines.into_iter().map(Effect::interruption);
-    effects.map(|effect| effect.of_kind(Kind::Outage)).collect()
+    let mut outages = Vec::new();
+    for line in lines {
+        outages.push(Effect::interruption(line).of_kind(Kind::Outage));
+    }
+    plan.effects.extend(outages.iter().cloned());
+    outages
 }

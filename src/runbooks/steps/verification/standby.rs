@@ -311,6 +311,7 @@ pub fn weigh(
     let ports = shut.iter().flat_map(|outlook| &outlook.ports);
     draft.forecast.shut_ports = ports.map(|port| (*port).clone()).collect();
     draft
+        .plan
         .effects
         .extend(outlooks.iter().map(StandbyOutlook::effect));
     Ok(())
@@ -336,7 +337,7 @@ pub fn accept(
             }
         }
         if is_expected {
-            plan.blast_radius.push(outlook.describe());
+            plan.effects.push(outlook.effect());
             outages.push(outlook.effect());
         }
     }

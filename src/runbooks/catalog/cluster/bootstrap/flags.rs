@@ -3,6 +3,7 @@
 use super::SHORT;
 use super::broker::Broker;
 use crate::prelude::*;
+use rmqtop_commands::Request;
 use rmqtop_commands::{ApiAddress, ApiCall};
 use rmqtop_model::Feature;
 
@@ -13,7 +14,7 @@ pub(super) fn step(asked: Asked<'_>, first: &Broker<'_>) -> Option<Step> {
     let is_needed = first.is_blank() && first.release.has(Feature::OptionalUnroutableMetric);
     is_needed.then(|| {
         let flag = Shown::new(UNROUTABLE_METRIC);
-        let call = ApiCall::EnableFlag { flag: flag.clone() };
+        let call = ApiCall::Request(Request::enable_flag(&flag));
         let at = ApiAddress::of(&asked.model.inventory.api, first.host);
         let title = format!("enable {flag}, so that unroutable messages are counted");
         first
