@@ -1,7 +1,7 @@
 //! What the programs have logged, and what their entries mean.
 
 pub(crate) mod boot_faults;
-pub(crate) mod catalogue;
+pub mod catalogue;
 pub mod client_errors;
 
 pub mod lines;

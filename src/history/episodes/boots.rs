@@ -2,9 +2,10 @@
 
 use super::{Episode, IncidentKind, services};
 use crate::chronicle::{Context, seconds};
-use crate::evidence::event::{self, Event, Exit};
+use crate::evidence::event::{Event, Exit};
 use crate::evidence::record::{Origin, Record};
 use jiff::Timestamp;
+use rmqtop_model::logs::catalogue::fatal::is_boot_failure;
 use rmqtop_model::logs::client_errors::between;
 use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::logs::start_failures;
@@ -171,7 +172,7 @@ fn explain_failure(context: &Context<'_>, episode: &mut Episode) -> Option<()> {
         .count() as u64;
     let boot_failures: Vec<&&Record> = words
         .iter()
-        .filter(|record| event::is_boot_failure(record.text.raw()))
+        .filter(|record| is_boot_failure(record.text.raw()))
         .collect();
     let attempts = boot_failures
         .chunk_by(|one, next| seconds(one.at, next.at) <= 2)

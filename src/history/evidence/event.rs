@@ -5,6 +5,7 @@ use super::record::{Origin, Record};
 use crate::episodes::IncidentKind;
 use jiff::Timestamp;
 use rmqtop_model::Program;
+use rmqtop_model::logs::catalogue::fatal::is_fatal;
 use rmqtop_model::logs::client_errors::between;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -113,46 +114,6 @@ fn word_after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
 
 fn number_after(text: &str, before: &str) -> Option<u64> {
     word_after(text, before)?.parse().ok()
-}
-
-pub(crate) fn is_boot_failure(text: &str) -> bool {
-    begins(
-        text,
-        &[
-            "BOOT FAILED",
-            "Error during startup",
-            "Exception during startup",
-            "Error preparing configuration",
-            "ERROR: epmd error",
-            "ERROR: node with name",
-            "ERROR: could not bind",
-            "ERROR: distribution port",
-            "Protocol 'inet",
-            "Runtime terminating during boot",
-            "init terminating in do_boot",
-            "{\"init terminating in do_boot",
-            "Cookie file ",
-            "Failed to create cookie",
-            "error: RABBITMQ_",
-            "error: deprecated environment variables",
-        ],
-    ) || (text.starts_with("Error when reading ") && text.contains(".erlang.cookie"))
-}
-
-/// Whether the broker ends after this line.
-pub(super) fn is_fatal(text: &str) -> bool {
-    is_boot_failure(text)
-        || (begins(
-            text,
-            &[
-                "Kernel pid terminated",
-                "{\"Kernel pid terminated",
-                "Application rabbit exited",
-                "eheap_alloc",
-                "binary_alloc",
-                "ets_alloc",
-            ],
-        ) && !text.starts_with("Application rabbit exited with reason: stopped"))
 }
 
 impl<'a> Event<'a> {

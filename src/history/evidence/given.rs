@@ -2,11 +2,12 @@
 //! host does the same in `scripts/lib/select_events.sh`.
 
 use super::coverage::LogSource;
-use super::event::{Event, is_fatal};
+use super::event::Event;
 use super::record::{Count, HostLogs};
 use crate::chronicle::{Chronicle, HistoryEvidence, seconds};
 use crate::window::Window;
 use jiff::Timestamp;
+use rmqtop_model::logs::catalogue::fatal::is_fatal;
 use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::{ClientFault, Entry, FailedBoot, Inventory, Level, Shown};
 use std::collections::HashMap;

@@ -2,11 +2,12 @@
 //! times are moved to this machine's clock.
 
 use super::coverage::LogSource;
-use super::event::{self, Event};
+use super::event::Event;
 use crate::chronicle::seconds;
 use crate::window::Window;
 use jiff::tz::{Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp};
+use rmqtop_model::logs::catalogue::fatal::is_boot_failure;
 use rmqtop_model::logs::client_errors::between;
 use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::text::secrets::mask;
@@ -180,7 +181,7 @@ impl HostLogs {
                 if entry
                     .lines
                     .first()
-                    .is_some_and(|line| event::is_boot_failure(line))
+                    .is_some_and(|line| is_boot_failure(line))
                 {
                     20
                 } else {

@@ -1,6 +1,9 @@
 //! The one catalogue of error texts: the words that give each away, what it means, and what to do. Findings, plans and
-//! `history` all ask here, and quote a text that is not listed. The rows are in `catalogue/rows.rs`.
+//! `history` all ask here, and quote a text that is not listed. `rows` has the faults of programs, `clients` those of
+//! clients, and `fatal` the lines with which a broker ends.
 
+pub(super) mod clients;
+pub mod fatal;
 mod rows;
 
 pub use rows::LogText;

@@ -3,7 +3,7 @@
 
 mod current;
 mod description;
-mod fault;
+pub(super) mod fault;
 mod given_log;
 mod tally;
 mod words;

@@ -1,7 +1,9 @@
-//! Recognises the entries in which a broker complains of a client. The wording is that of `rabbit_channel`,
-//! `rabbit_reader` and the queue types, from 3.8 to 4.3. Used by `tally`.
+//! Reads the entries in which a broker complains of a client. Their texts are in `catalogue/clients.rs`. Used by `tally`.
 
 use crate::logs::catalogue::LogText;
+use crate::logs::catalogue::clients::{
+    EXCUSES, GREETINGS, OPENINGS, REASONS, ROUTINE, STATE_DUMPS,
+};
 use crate::logs::lines::Level;
 use crate::logs::reader::entries::{Entry, cut, pattern};
 use crate::name::VhostName;
@@ -55,42 +57,6 @@ pub enum ErrorReason {
     Remark,
 }
 
-/// The first row whose words are in an error, outside its names, gives the reason.
-#[rustfmt::skip]
-const REASONS: &[(ErrorReason, &[&str])] = &[
-    (ErrorReason::InequivalentArgument, &["inequivalent arg"]),
-    (ErrorReason::Deprecated, &["is deprecated"]),
-    (ErrorReason::ConsumerTimeout, &["delivery acknowledgement on channel"]),
-    (ErrorReason::MissedHeartbeats, &["missed heartbeats", "keepalive timeout"]),
-    (ErrorReason::SendTimeout, &["send_failed,{error,timeout", "send_failed,timeout", "heartbeat_send_error,timeout"]),
-    (ErrorReason::UnknownDeliveryTag, &["unknown delivery tag"]),
-    (ErrorReason::MessageTooLarge, &["is larger than configured max size", "is larger than max size"]),
-    (ErrorReason::UnknownExchangeType, &["unknown exchange type", "invalid exchange type", ": exchange type"]),
-    (ErrorReason::QueueDown, &["is down or inaccessible", "has crashed", "stopped by supervisor", "may be stopping"]),
-    (ErrorReason::QueueHung, &["operation on  due to timeout", "timeout occurred during consume", "coordinator unavailable"]),
-    (ErrorReason::ExclusiveConsumer, &["in exclusive use"]),
-    (ErrorReason::Unsupported, &["not_implemented: ", "not supported by", "prefetch count is not set"]),
-    (ErrorReason::ResourceLocked, &["cannot obtain exclusive access"]),
-    (ErrorReason::Probe, &["precondition_failed:  in use", "precondition_failed:  not empty"]),
-    (ErrorReason::NotFound, &["not_found: no "]),
-    (ErrorReason::AccessRefused, &["access to  refused for user", "access to topic "]),
-    (ErrorReason::LimitReached, &["queue limit", "exchange limit", "consumers per channel", "the negotiated channel_max"]),
-    (ErrorReason::Negotiation, &["failed to negotiate", "allowed value", "authentication mechanism", "requires SASL", "{bad_version"]),
-    (ErrorReason::InvalidMessage, &["user_id property", "invalid expiration", "invalid message", "cannot publish to internal", "fast reply consumer"]),
-    (ErrorReason::InvalidDeclaration, &[
-        "invalid arg", "invalid property", "invalid type", "reserved prefix", "server-named", "x-stream-", "on the default exchange",
-    ]),
-    (ErrorReason::ProtocolViolation, &[
-        "channel_error: ", "unexpected_frame: ", "frame_error: ", "command_invalid: ", "syntax_error: ", "reuse consumer tag",
-        "cannot switch from", "not transactional", "reply consumer", "frame_too_large",
-    ]),
-    (ErrorReason::CredentialExpired, &["credential has expired", "credential expired", "token has expired"]),
-    (ErrorReason::TlsOnPlainPort, &["TLS client detected", "{bad_header,<<22,3,"]),
-    (ErrorReason::NotAmqp, &["{bad_header", "detected on AMQP port", "AMQP protocol header", "{handshake_timeout"]),
-    (ErrorReason::Dropped, &["unexpectedly closed TCP", "{inet_error", "send_failed", "connection_closed"]),
-    (ErrorReason::Closed, &["connection_forced: "]),
-];
-
 impl ErrorReason {
     /// For an error as a client prints it, such as `NOT_FOUND - no queue 'orders'`.
     pub fn of_quote(error: &str) -> Option<Self> {
@@ -103,51 +69,6 @@ impl ErrorReason {
     }
 }
 
-/// The entries about clients begin with one of these.
-const OPENINGS: [&str; 9] = [
-    "Channel error on connection",
-    "Error on AMQP connection",
-    "closing AMQP",
-    "Closing AMQP connection",
-    "Closing session for connection",
-    "closing MQTT connection",
-    "closing STOMP connection",
-    "STOMP error frame sent",
-    "MQTT ",
-];
-/// Connections that end with these are no client's fault, and other findings or runs report the cause.
-const EXCUSES: [&str; 4] = ["shutdown", "maintenance", "is down", "rmqtop"];
-/// What a healthy broker logs for each new virtual host, when it stops, and when a health check connects and leaves.
-const ROUTINE: [&str; 13] = [
-    "Deprecated features: ",
-    "exited with shutdown",
-    "closed error during handshake",
-    "rebuilding indices from scratch",
-    "is updated to a safe effective value",
-    "HTTP listener registry",
-    "_reader:init/1",
-    "never completed connection handshake",
-    // This report follows another one, which has the reason.
-    "_sup} errorContext: shutdown reason: reached_max_restart_intensity",
-    "ocket #Port<",
-    "enotconn",
-    "receiving proxy header: 'closed",
-    "receiving proxy header: closed",
-];
-/// What a broker logs when a run greets its ports (`connections::knock`). Nothing there tells rmqtop from a client.
-const GREETINGS: [&str; 4] = [
-    "client uses an invalid ID",
-    "client ID must be provided for non-clean session",
-    "with Connect Reason Code 133",
-    "Message: \"Version mismatch\"",
-];
-const STATE_DUMPS: [&str; 5] = [
-    " ** Last ",
-    " ** When ",
-    " offender:",
-    " Payload",
-    " payload",
-];
 /// How much of the broker's words is kept.
 const QUOTED: usize = 400;
 
