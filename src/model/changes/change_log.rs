@@ -138,7 +138,7 @@ impl ChangeLog {
         })
     }
 
-    /// Whether the number of a queue's consumers has changed since their names were read, or an application has just left.
+    /// Whether the number of a queue's consumers has changed since their names were read, or an application is missing.
     pub fn lacks_consumer_names(&self) -> bool {
         self.last.clients.wants_new_list
     }

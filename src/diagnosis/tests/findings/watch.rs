@@ -6,7 +6,7 @@ use rmqtop_cli::Watcher;
 use rmqtop_diagnosis::{FindingChange, Severity};
 use rmqtop_model::ChangeKind;
 use rmqtop_model::{FailureKind, Observation, Payload, SourceId, SourceKind, UnitState};
-use rmqtop_testkit::cluster::host;
+use rmqtop_testkit::cluster::{Cluster, host};
 use rmqtop_testkit::scene::{Vip, addresses, services};
 use std::time::Duration;
 
@@ -54,4 +54,34 @@ fn unconfigured_sources_are_not_reported_as_changes() {
     };
     assert!(!news(FailureKind::NotConfigured));
     assert!(news(FailureKind::Login));
+}
+
+#[rstest::rstest]
+#[case::reconnects(&[true, false, true], &[])]
+#[case::leaves(&[true, false, false], &[(1, 0)])]
+#[case::comes_back_later(&[true, false, false, true], &[(1, 0), (0, 1)])]
+fn an_application_has_left_once_two_lists_lack_it(
+    #[case] lists: &[bool],
+    #[case] expected: &[(usize, usize)],
+) {
+    let mut cluster = healthy();
+    cluster.sees(0, Payload::Queues(Cluster::healthy().queue_page()));
+    for is_connected in lists {
+        let mut listed = serde_json::json!({ "clients": {}, "consumers": [] });
+        if *is_connected {
+            listed["clients"]["a -> b"] = serde_json::json!({ "name": "billing", "user": "shop" });
+        }
+        cluster.passes(Duration::from_secs(2));
+        cluster.sees(
+            0,
+            Payload::Subscriptions(serde_json::from_value(listed).unwrap()),
+        );
+    }
+    let mut logged = Vec::new();
+    for change in cluster.model.changes.entries() {
+        if let ChangeKind::Application { from, to, .. } = change.kind {
+            logged.push((from, to));
+        }
+    }
+    assert_eq!(logged, expected);
 }

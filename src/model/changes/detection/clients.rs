@@ -25,6 +25,9 @@ pub(in crate::changes) struct LastClients {
     consumers: HashMap<u64, QueueConsumers>,
     /// Each with its connections.
     applications: Option<BTreeMap<Client, usize>>,
+    /// Those that the last list lacked, each with the time since the list before. One that has only reconnected is missing
+    /// for a few seconds, so it has left only if the next list lacks it too.
+    missing: BTreeMap<Client, Duration>,
     /// The name under which each was first seen.
     labels: BTreeMap<Client, ApplicationName>,
     pub(in crate::changes) wants_new_list: bool,
@@ -163,26 +166,37 @@ impl LastClients {
                 *new.entry(client).or_default() += 1;
             }
         }
-        if let Some(old) = &self.applications {
-            for client in new.keys().chain(old.keys()) {
-                let [from, to] = [old, &new].map(|all| all.get(client).copied().unwrap_or(0));
-                // One that has only reconnected is missing from the list for a few seconds.
-                self.wants_new_list |= to == 0;
-                if from == 0 || to == 0 {
-                    look.note_within(
-                        gap,
-                        ChangeKind::Application {
-                            name: self.label(client),
-                            user: client.1.clone(),
-                            from,
-                            to,
-                        },
-                    );
+        let was_missing = std::mem::take(&mut self.missing);
+        if let Some(old) = self.applications.take() {
+            for (client, &to) in &new {
+                if !old.contains_key(client) {
+                    look.note_within(gap, self.application_change(client, 0, to));
+                }
+            }
+            for (client, from) in old {
+                if new.contains_key(&client) {
+                    continue;
+                }
+                if let Some(earlier) = was_missing.get(&client) {
+                    look.note_within(gap + *earlier, self.application_change(&client, from, 0));
+                } else {
+                    self.missing.insert(client.clone(), gap);
+                    self.wants_new_list = true;
+                    new.insert(client, from);
                 }
             }
         }
         self.labels.retain(|client, _| new.contains_key(client));
         self.applications = Some(new);
+    }
+
+    fn application_change(&self, client: &Client, from: usize, to: usize) -> ChangeKind {
+        ChangeKind::Application {
+            name: self.label(client),
+            user: client.1.clone(),
+            from,
+            to,
+        }
     }
 
     /// `None` for rmqtop itself, and for a connection that is not listed.
