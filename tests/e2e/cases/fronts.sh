@@ -367,6 +367,8 @@ case_the_vip_is_written_and_moves_without_haproxy() {
     expect_not "anything wrong with keepalived" says 'keepalived.conf:'
     run=$(newest_run)
     expect_same "refused clients while the files changed" 0 "$(knocks refused)"
+    # A drill would count a knock that is under way as a client, and wait for it to come back.
+    kill -- "-${background[-1]}"
     for name in "${LAB_BALANCERS[@]}"; do
         expect "the password stays on $name" grep -q 'auth_pass 123456' "$(vrrp_config_of "$name")"
     done

@@ -17,6 +17,13 @@ changes() { for host in "${LAB_HOSTS[@]}"; do recorded "$host"; done | grep -cE 
 stop_all() {
     rmqtop run stop-cluster --execute --confirm lab
     expect_code 0
+    local host
+    for host in "${LAB_HOSTS[@]}"; do
+        # A broker that systemd had to kill says in its log how far it got.
+        if inside "$host" systemctl is-failed --quiet rabbitmq-server; then
+            inside "$host" sh -c "grep -ahvE '> +[a-z_0-9]*\$' /var/log/rabbitmq/rabbit@*.log | tail -n 40" >> "$out"
+        fi
+    done
     expect_same "services after the stop" 'inactive inactive inactive' "$(services)"
 }
 
