@@ -56,7 +56,7 @@ impl ClusterLine {
             version: version.map(|version| version.to_string()),
             severity: findings::worst(findings).filter(|_| !found.is_empty()),
             count: found.len(),
-            worst: found.first().map(|finding| finding.title.clone()),
+            worst: found.first().map(|finding| finding.title.to_string()),
             members: if model.sees_members() { members } else { 0 },
             running,
             vips: vips.iter().map(|vip| vip.verdict.to_string()).collect(),

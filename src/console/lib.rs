@@ -28,7 +28,7 @@ pub use state::effect::{Effect, Leaving, Recheck};
 pub use state::focus::Pane;
 pub use state::list::{Faults, Filter, ListChoice, Loaded, Rows, Value};
 pub use state::msg::{KeyPress, Msg, Planned, Stroke, Ticket};
-pub use state::timeline::{Changes, Event, TimelineEntry};
+pub use state::timeline::{Changes, Event, RunNote, TimelineEntry};
 pub use state::views::Views;
 pub use state::{App, Setup};
 pub use terminal::modes::Guard;

@@ -2,7 +2,7 @@
 
 pub(crate) mod cause;
 pub(crate) mod changed;
-pub(crate) mod fact;
 pub(crate) mod footprints;
 pub(crate) mod links;
 pub(crate) mod stall;
+pub(crate) mod vip_move;

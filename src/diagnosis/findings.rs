@@ -20,7 +20,7 @@ pub use report::{FindingReport, RootReport};
 
 use crate::causes::cause::Cause;
 use crate::causes::changed;
-use crate::causes::fact::Origin;
+use crate::facts::{Fact, Origin};
 use crate::remedies::next;
 use crate::rules::broker::admission::{denials, out_of_descriptors};
 use crate::rules::broker::{
@@ -108,7 +108,7 @@ impl Check {
             }
             finding.evidence_ages = evidence_age::of_sources(model, &sources, now);
             if finding.span.interval.is_none() {
-                let read_at = evidence_age::latest_answer(model, self.reads, now).unwrap_or(now);
+                let read_at = self.read_at(&finding.title, model, now);
                 finding.span.last_seen = now.earlier(now.since(read_at)).wall;
             }
             if finding.is_quiet() {
@@ -118,6 +118,16 @@ impl Check {
             }
         }
         found.into_iter().map(Finding::says_each_once).collect()
+    }
+
+    /// When `fact` was read. The check's other sources date it only if its own has no current answer.
+    fn read_at(&self, fact: &Fact, model: &Model, now: Moment) -> Moment {
+        if let Origin::Reading(source) = fact.origin()
+            && let Some(at) = evidence_age::latest_answer(model, &[source], now)
+        {
+            return at;
+        }
+        evidence_age::latest_answer(model, self.reads, now).unwrap_or(now)
     }
 }
 

@@ -1,9 +1,11 @@
 //! Says what is wrong, and why. All of it is pure.
 //!
-//! `rules` has the checks that find faults, and `findings` runs them. `causes` and `remedies` complete what they find.
-//! `lint` judges configuration files, and `timeline` follows the findings as they open and close.
+//! `rules` has the checks that find faults, `facts` has all that they can say, and `findings` runs them. `causes` and
+//! `remedies` complete what they find. `lint` judges configuration files, and `timeline` follows the findings as they open
+//! and close.
 
 mod causes;
+pub mod facts;
 pub mod findings;
 pub mod lint;
 mod remedies;
@@ -12,7 +14,8 @@ pub mod timeline;
 pub mod what_if;
 
 pub use causes::cause::{Cause, Evidence, NextStep, Why};
-pub use causes::fact::{Fact, Origin};
+pub use causes::vip_move::VipDeparture;
+pub use facts::{Fact, Origin};
 pub use findings::criticals::{Alert, Criticals, Edge};
 pub use findings::finding::Finding;
 pub use findings::seen::{Seen, SeenFinding};

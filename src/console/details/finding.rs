@@ -22,10 +22,12 @@ impl Page<'_> {
     fn one_finding(&mut self, finding: &Finding) {
         let mark = words::finding(finding);
         let style = self.scene.bold(mark.role);
-        let rows = text::wrap(&finding.title, self.columns.saturating_sub(2));
+        let rows = text::wrap(&finding.title.to_string(), self.columns.saturating_sub(2));
         let rows = rows.into_iter().map(|row| vec![Span::styled(row, style)]);
-        self.parts
-            .push(DetailPart::Wrapped(finding.title.clone(), rows.collect()));
+        self.parts.push(DetailPart::Wrapped(
+            finding.title.to_string(),
+            rows.collect(),
+        ));
         let age = finding
             .age_label(self.scene.at.wall)
             .map(|age| format!(" · {age}"));
@@ -122,7 +124,7 @@ impl Page<'_> {
                 .chain(std::iter::repeat(Span::raw(" ")));
             let title = match finding.span.staleness(self.scene.at.wall) {
                 Some(age) => format!("{} · {age}", finding.title),
-                None => finding.title.clone(),
+                None => finding.title.to_string(),
             };
             let rows = signs.zip(text::wrap(&title, self.columns.saturating_sub(2)));
             let rows = rows.map(|(sign, row)| {

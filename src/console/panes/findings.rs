@@ -94,7 +94,7 @@ impl Listing for Findings {
                     " ",
                     &finding.subject.name(),
                     " ",
-                    &finding.title,
+                    &finding.title.to_string(),
                 ]);
             }
             FindingsLine::Queue(queue) => text.extend(
@@ -289,7 +289,8 @@ fn block(
         style = style.add_modifier(Modifier::BOLD);
     }
     let mut lines = Vec::new();
-    for (number, line) in text::wrap(&finding.title, width).into_iter().enumerate() {
+    let title = finding.title.to_string();
+    for (number, line) in text::wrap(&title, width).into_iter().enumerate() {
         let sign = if number == 0 {
             scene.sign(mark.role, mark.glyph)
         } else {
@@ -450,10 +451,10 @@ fn consequence(
     has_room: bool,
 ) -> Vec<Vec<Span<'static>>> {
     let lines = if has_room {
-        text::wrap(&finding.title, width)
+        text::wrap(&finding.title.to_string(), width)
     } else {
         vec![text::cut_end(
-            &finding.title,
+            &finding.title.to_string(),
             width,
             scene.theme.sign(Glyph::Ellipsis),
         )]

@@ -65,6 +65,10 @@ impl Listing for Timeline {
         app.changes.entries().collect()
     }
 
+    fn ranks() -> bool {
+        true
+    }
+
     fn subject(row: &&TimelineEntry) -> Subject {
         Subject::Change { number: row.number, about: Box::new(row.about.clone()) }
     }

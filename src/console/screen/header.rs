@@ -267,14 +267,15 @@ fn ratio(
     } else {
         Role::Crit
     };
-    let doubt = if good + unknown == all && unknown > 0 {
-        "?"
-    } else {
-        ""
+    // What does not answer may well run, so it is not counted as zero.
+    let count = match (good, unknown) {
+        (_, 0) => format!("{good}/{all}"),
+        (0, _) => format!("?/{all}"),
+        _ => format!("{good}/{all}?"),
     };
     vec![
         scene.span(Role::Dim, format!("{label} ")),
-        scene.span(role, format!("{good}/{all}{doubt}")),
+        scene.span(role, count),
     ]
 }
 

@@ -187,7 +187,7 @@ impl App {
             return self.body_of(*number);
         }
         match self.finding(subject) {
-            Some(finding) => finding.title.clone(),
+            Some(finding) => finding.title.to_string(),
             None => Shown::new(&subject.name()).as_str().to_owned(),
         }
     }

@@ -13,7 +13,7 @@ mod run_note;
 mod tests;
 
 pub(crate) use depth::DeepestQueues;
-pub(crate) use run_note::RunNote;
+pub use run_note::RunNote;
 
 use jiff::Timestamp;
 use rmqtop_diagnosis::Finding;
@@ -330,21 +330,11 @@ impl Changes {
 
     /// Adds an entry. If there are too many, the oldest is dropped.
     pub fn add(&mut self, what: Event, about: Subject, cause: Option<String>, now: Moment) {
-        let run = match &what {
-            Event::Run { action, .. } => Some(RunNote::from_command_line(action)),
-            Event::Cluster(_) | Event::Finding(_) | Event::Group(_) | Event::Incident(_) => None,
-        };
-        self.push(what, about, cause, run, now);
+        self.push(what, about, cause, None, now);
     }
 
     /// Adds the start or the end of a run.
-    pub(crate) fn add_run(
-        &mut self,
-        id: &RunId,
-        run: RunNote,
-        outcome: Option<RunOutcome>,
-        now: Moment,
-    ) {
+    pub fn add_run(&mut self, id: &RunId, run: RunNote, outcome: Option<RunOutcome>, now: Moment) {
         let what = Event::Run {
             run: id.clone(),
             action: run.words.clone(),

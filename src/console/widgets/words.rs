@@ -266,7 +266,7 @@ pub fn severity(severity: Option<Severity>) -> (Glyph, Role) {
 /// The title of a finding, with the sign of its severity.
 pub fn finding(finding: &Finding) -> Mark {
     headline(
-        &finding.title,
+        &finding.title.to_string(),
         finding.severity,
         finding.expected,
         finding.accepted.is_some(),

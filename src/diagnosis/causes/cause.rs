@@ -1,7 +1,7 @@
 //! The typed lines of a finding: causes, next steps and evidence. Their `Display` makes the sentences, and nothing
 //! reads those back.
 
-use crate::causes::fact::Fact;
+use crate::facts::Fact;
 use crate::remedies::remedy::Remedy;
 use rmqtop_model::Aim;
 use rmqtop_runbooks::{Advice, AdvicePart, Suggestion, advice};
@@ -18,20 +18,23 @@ pub struct Cause {
 pub enum Why {
     Fact(Fact),
     /// With what was seen all the same.
-    NotKnown(Option<String>),
+    NotKnown(Option<Fact>),
 }
 
-impl From<Fact> for Cause {
-    fn from(fact: Fact) -> Self {
-        Why::Fact(fact).into()
+impl<F: Into<Fact>> From<F> for Cause {
+    fn from(fact: F) -> Self {
+        Why::Fact(fact.into()).into()
     }
 }
 
-impl Fact {
-    pub(crate) fn then(self, step: impl Into<NextStep>) -> Cause {
+/// Makes a cause of a fact, with what to do about it.
+pub(crate) trait WithStep: Into<Fact> {
+    fn then(self, step: impl Into<NextStep>) -> Cause {
         Cause::from(self).then(step)
     }
 }
+
+impl<F: Into<Fact>> WithStep for F {}
 
 /// What the operator should do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,9 +46,9 @@ pub enum NextStep {
     Wait(Advice),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum Evidence {
-    Fact(String),
+    Fact(Fact),
     /// The facts show no cause; this would find it.
     NoCause(NextStep),
     /// An operator has done it; this takes it back.
@@ -54,7 +57,7 @@ pub enum Evidence {
 
 impl Cause {
     /// The cause is not known, but this was seen.
-    pub(crate) fn unexplained(seen: impl Into<String>) -> Self {
+    pub(crate) fn unexplained(seen: impl Into<Fact>) -> Self {
         Why::NotKnown(Some(seen.into())).into()
     }
 
@@ -118,9 +121,9 @@ impl From<&str> for NextStep {
     }
 }
 
-impl From<String> for Evidence {
-    fn from(words: String) -> Self {
-        Self::Fact(words)
+impl<F: Into<Fact>> From<F> for Evidence {
+    fn from(fact: F) -> Self {
+        Self::Fact(fact.into())
     }
 }
 
@@ -143,7 +146,7 @@ impl fmt::Display for Why {
         match self {
             Self::Fact(fact) => fact.fmt(f),
             Self::NotKnown(None) => f.write_str("not known"),
-            Self::NotKnown(Some(words)) => write!(f, "not known: {words}"),
+            Self::NotKnown(Some(seen)) => write!(f, "not known: {seen}"),
         }
     }
 }
@@ -175,7 +178,7 @@ impl AdvicePart for NextStep {
 impl fmt::Display for Evidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Fact(words) => f.write_str(words),
+            Self::Fact(fact) => fact.fmt(f),
             Self::NoCause(step) => Cause::not_known(step.clone()).fmt(f),
             Self::Undo(step) => write!(f, "to undo: {}", step.words()),
         }

@@ -1,9 +1,9 @@
 //! The minute in which members wait for a silent one. Clients can still connect then, but whatever needs that member
 //! stands still. Used for the impact of findings.
 
+use crate::facts::members::Awaited;
 use crate::findings::finding::Finding;
 use crate::rules::Rule;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{FailureKind, Met, Model, Moment, NodeState, NodeView, SourceKind};
 
 /// Whether every other host has tried this member's ports for clustering in vain.
@@ -24,7 +24,7 @@ pub(crate) fn is_barred(model: &Model, node: &NodeView<'_>, now: Moment) -> bool
 }
 
 /// Whom the members wait for; `None` if they do not wait.
-pub(crate) fn awaited(model: &Model, now: Moment) -> Option<String> {
+pub(crate) fn awaited(model: &Model, now: Moment) -> Option<Awaited> {
     let nodes = model.nodes(now);
     let is_lost = |node: &&NodeView<'_>| {
         matches!(node.state, NodeState::Unreachable | NodeState::Hung)
@@ -36,17 +36,14 @@ pub(crate) fn awaited(model: &Model, now: Moment) -> Option<String> {
     let lost: Vec<_> = nodes
         .iter()
         .filter(is_lost)
-        .map(|node| &node.name)
+        .map(|node| node.name.clone())
         .collect();
     if !lost.is_empty() {
-        return Some(and(lost));
+        return Some(Awaited::Silent(lost));
     }
     nodes.iter().any(|node| node.known.peers_wait).then(|| {
         let barred = nodes.iter().find(|node| is_barred(model, node, now));
-        barred.map_or_else(
-            || "one of them".to_owned(),
-            |node| format!("{}, whose port for clustering they cannot reach", node.name),
-        )
+        barred.map_or(Awaited::Unknown, |node| Awaited::Barred(node.name.clone()))
     })
 }
 

@@ -3,6 +3,7 @@
 
 use super::Severity;
 use super::finding::Finding;
+use crate::facts::SymptomFact;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use rmqtop_model::{Accepted, Model, Moment, Ordered};
@@ -42,20 +43,18 @@ pub(crate) fn accepts(
     subject: &str,
     severity: Severity,
     today: Date,
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>, SymptomFact> {
     let fits = |known: &&Accepted| {
         known.id.eq_ignore_ascii_case(id) && known.subject.as_ref().is_none_or(|it| it == subject)
     };
     let Some(known) = accepted.iter().find(fits) else {
         return Ok(None);
     };
-    let reason = &known.reason;
+    let reason = known.reason.clone();
     match known.until {
-        _ if severity == Severity::Critical => Err(format!(
-            "your configuration accepts it ({reason}), but critical findings cannot be accepted"
-        )),
-        Some(until) if until < today => Err(format!("it was accepted until {until}: {reason}")),
-        _ => Ok(Some(reason.clone())),
+        _ if severity == Severity::Critical => Err(SymptomFact::AcceptedButCritical { reason }),
+        Some(until) if until < today => Err(SymptomFact::AcceptanceExpired { until, reason }),
+        _ => Ok(Some(reason)),
     }
 }
 

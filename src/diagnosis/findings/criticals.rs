@@ -98,6 +98,7 @@ impl Criticals {
 #[cfg(test)]
 mod tests {
     use super::{Alert, Criticals};
+    use crate::facts::MemberFact;
     use crate::findings::Severity;
     use crate::findings::finding::Finding;
     use crate::rules::Rule;
@@ -111,7 +112,8 @@ mod tests {
         let mut alerts = Criticals::default();
         let looks = seconds.chars().enumerate();
         let events = looks.flat_map(|(second, there)| {
-            let finding = Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "down");
+            let title = MemberFact::NoMemberRuns;
+            let finding = Finding::new(Rule::N1, Severity::Critical, Subject::Clients, title);
             let expected = there == 'e';
             let found = if there == '#' || expected {
                 vec![Finding {

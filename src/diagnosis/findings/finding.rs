@@ -1,7 +1,7 @@
 //! A finding, and all that a check needs to build one. The passes in `findings` complete it; the console, the
 //! commands and the timeline read it.
 
-use crate::causes::fact::Fact;
+use crate::facts::{Fact, MemberFact};
 
 use super::{Age, Severity};
 use crate::causes::cause::{Cause, Evidence, NextStep, Why};
@@ -30,7 +30,8 @@ pub struct Finding {
     pub is_muted: bool,
     /// What tells it from another fault with this rule and subject, such as a state or a user.
     pub(crate) case: Option<String>,
-    pub title: String,
+    /// What it reports.
+    pub title: Fact,
     pub impact: Vec<String>,
     pub evidence: Vec<Evidence>,
     pub evidence_ages: Vec<Age>,
@@ -98,7 +99,7 @@ impl Root {
 }
 
 impl Finding {
-    pub fn new(rule: Rule, severity: Severity, subject: Subject, title: impl Into<String>) -> Self {
+    pub fn new(rule: Rule, severity: Severity, subject: Subject, title: impl Into<Fact>) -> Self {
         Self {
             rule,
             severity,
@@ -203,7 +204,7 @@ impl Finding {
             .find(|why| matches!(why, Why::Fact(_)))
             .or_else(|| whys.find(|why| **why != Why::NotKnown(None)))?
             .to_string();
-        (!self.title.ends_with(&first)).then_some(first)
+        (!self.title.to_string().ends_with(&first)).then_some(first)
     }
 
     /// Whether it says that messages have stopped coming.
@@ -279,13 +280,16 @@ impl Finding {
 
     /// Drops the lines of evidence that repeat an earlier one, or a cause.
     pub(super) fn says_each_once(mut self) -> Self {
+        let mut said = Vec::new();
+        for cause in &self.causes {
+            if let Some(Why::Fact(fact) | Why::NotKnown(Some(fact))) = &cause.why {
+                said.push(fact.to_string());
+            }
+        }
         for line in std::mem::take(&mut self.evidence) {
-            let is_it = |cause: &Cause| match (&cause.why, &line) {
-                (Some(Why::Fact(cause)), Evidence::Fact(fact)) => cause.to_string() == *fact,
-                (Some(Why::NotKnown(Some(seen))), Evidence::Fact(fact)) => seen == fact,
-                _ => false,
-            };
-            if !self.evidence.contains(&line) && !self.causes.iter().any(is_it) {
+            let sentence = line.to_string();
+            if !said.contains(&sentence) {
+                said.push(sentence);
                 self.evidence.push(line);
             }
         }
@@ -321,7 +325,7 @@ impl Finding {
     /// Puts the diagnosis before the other causes. It replaces their advice.
     pub(crate) fn diagnosed(mut self, startup: Startup<'_>, diagnosis: &Diagnosis) -> Self {
         self.drop_steps();
-        let cause = Cause::from(Fact::StartFailure {
+        let cause = Cause::from(MemberFact::StartFailure {
             reason: diagnosis.sentence.clone(),
         });
         self.causes.insert(0, cause);
@@ -330,8 +334,13 @@ impl Finding {
             Repair::Wait => Some(NextStep::Wait(repairs::of_start(startup, diagnosis))),
             Repair::Rejoin | Repair::AlignCookie | Repair::ReplaceReplicas | Repair::Start => None,
         };
-        let said = diagnosis.evidence.as_ref().filter(|_| !diagnosis.is_quoted);
-        self.causes(step).evidence(said.map(ToString::to_string))
+        self = self.causes(step);
+        match &diagnosis.evidence {
+            Some(line) if !diagnosis.is_quoted => {
+                self.evidence([MemberFact::StartLogged { line: line.clone() }])
+            }
+            Some(_) | None => self,
+        }
     }
 
     /// Offers the runbook that starts `program` on `host`, or says what to do by hand: a repair that

@@ -2,6 +2,7 @@
 
 use super::Severity;
 use super::finding::{Finding, Root};
+use crate::facts::SymptomFact;
 use crate::rules::broker::partition;
 use crate::rules::{Rule, Trait};
 use rmqtop_model::queues::family;
@@ -46,8 +47,9 @@ fn group(model: &Model, findings: &mut Vec<Finding>) {
         };
         let unlisted = members.iter().filter_map(|it| it.unlisted).max();
         let others = members.len() - 1 + unlisted.unwrap_or(0);
+        let fact = Box::new(worst.title.clone());
         let common = Finding {
-            title: format!("{}; {others} more like it", worst.title),
+            title: SymptomFact::MoreLikeIt { fact, others }.into(),
             subject: model.subject(),
             unlisted: None,
             ..Finding::clone(worst)
@@ -60,7 +62,8 @@ fn group(model: &Model, findings: &mut Vec<Finding>) {
         let names = families
             .iter()
             .take(APART)
-            .map(|family| format!("it concerns the {family}"));
+            .cloned()
+            .map(|family| SymptomFact::FamilyConcerned { family });
         findings.push(
             common
                 .evidence(names)

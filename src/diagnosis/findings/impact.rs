@@ -3,6 +3,7 @@
 use super::Severity;
 use super::finding::{Finding, Root};
 use crate::causes::stall;
+use crate::facts::MemberFact;
 use crate::rules::{Rule, Trait};
 use rmqtop_model::text::words::and;
 use rmqtop_model::{Model, Moment, NodeState, Reach, Without};
@@ -16,7 +17,7 @@ pub(super) fn add(model: &Model, findings: &mut [Finding], now: Moment) {
             queues
                 .entry(root.clone())
                 .or_default()
-                .push(finding.title.clone());
+                .push(finding.title.to_string());
         }
     }
     let mut ways = None;
@@ -28,10 +29,10 @@ pub(super) fn add(model: &Model, findings: &mut [Finding], now: Moment) {
             .flatten();
         if let Some(awaited) = &awaited {
             if is_held_up {
-                let unread = std::mem::replace(
-                    &mut finding.title,
-                    format!("the members are waiting for {awaited}"),
-                );
+                let waiting = MemberFact::MembersWait {
+                    awaited: awaited.clone(),
+                };
+                let unread = std::mem::replace(&mut finding.title, waiting.into());
                 finding.evidence.push(unread.into());
             }
             finding.impact.push("publishers and consumers may be stalled until the others give up on the silent member, usually after a minute".to_owned());

@@ -81,7 +81,7 @@ impl Finding {
             id: self.id().to_owned(),
             severity: self.severity,
             subject: self.subject.clone(),
-            title: self.title.clone(),
+            title: self.title.to_string(),
             impact: self.impact.clone(),
             evidence: self
                 .evidence

@@ -3,6 +3,8 @@
 
 use super::Severity;
 use super::finding::Finding;
+use crate::facts::SymptomFact;
+use crate::facts::symptoms::words::{Recurrence, Tally};
 use crate::rules::Rule;
 use crate::rules::returning::{self, OFTEN};
 use jiff::{SignedDuration, Timestamp};
@@ -119,15 +121,20 @@ impl Seen {
             known.last_seen = now;
             known.severity = finding.severity;
             known.counted = finding.counts();
-            known.title.clone_from(&finding.title);
+            known.title = finding.title.to_string();
             known.case.clone_from(&finding.case);
             let by_run = finding.first_seen.filter(|_| finding.is_by_run);
             finding.first_seen = by_run.into_iter().chain(known.begun.last().copied()).min();
             let times = known.begun.len();
             // Jobs end all day, and share one finding.
             if times >= OFTEN && !known.by_run && finding.rule != Rule::F2 {
-                let words = format!("it comes and goes: {times} times within a day");
-                finding.evidence.push(words.into());
+                let times = Tally {
+                    number: times,
+                    origin: finding.title.origin(),
+                };
+                finding
+                    .evidence
+                    .push(SymptomFact::Intermittent { times }.into());
             }
         }
         self.0.retain(|_, known| {
@@ -187,11 +194,10 @@ impl SeenFinding {
     fn returning(&self, now: Timestamp) -> Option<Finding> {
         let mut span =
             Span::of_series(&self.returns, now).filter(|_| self.returns.len() >= OFTEN)?;
-        let title = format!(
-            "this came and went {}: {}",
-            returning::how_often(self.returns.len(), &span),
-            self.title
-        );
+        let title = SymptomFact::CameAndWent {
+            saved_title: self.title.clone(),
+            often: Recurrence::new(self.returns.len(), &span),
+        };
         span.last_seen = self.last_seen;
         let finding = Finding::new(Rule::F9, Severity::Warning, Subject::Clients, title);
         (span.state == SpanState::Ongoing).then_some(Finding { span, ..finding })
@@ -201,6 +207,7 @@ impl SeenFinding {
 #[cfg(test)]
 mod tests {
     use super::Seen;
+    use crate::facts::MemberFact::{self, AllMembersRefuse, NoMemberRuns};
     use crate::findings::finding::Finding;
     use crate::findings::{FindingReport, Severity};
     use crate::rules::Rule;
@@ -211,8 +218,12 @@ mod tests {
         Timestamp::UNIX_EPOCH + SignedDuration::from_mins(minute)
     }
 
+    fn titled(title: MemberFact) -> Finding {
+        Finding::new(Rule::N1, Severity::Critical, Subject::Clients, title)
+    }
+
     fn look(seen: &mut Seen, minute: i64, is_there: bool) -> Vec<FindingReport> {
-        let finding = || Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down");
+        let finding = || titled(NoMemberRuns);
         let mut found: Vec<Finding> = is_there.then(finding).into_iter().collect();
         seen.record(&mut found, at(minute));
         found.iter().map(Finding::report).collect()
@@ -262,12 +273,10 @@ mod tests {
 
     #[test]
     fn a_draft_is_known_by_its_case_and_not_by_its_title() {
-        for (case, title, begun) in [("down", "other words", 0), ("hung", "words", 20)] {
-            let draft = |case, title| {
-                Finding::new(Rule::N1, Severity::Critical, Subject::Clients, title).case(case)
-            };
+        for (case, title, begun) in [("down", AllMembersRefuse, 0), ("hung", NoMemberRuns, 20)] {
+            let draft = |case, title| titled(title).case(case);
             let (mut seen, mut again) = (Seen::default(), [draft(case, title)]);
-            seen.record(&mut [draft("down", "words")], at(0));
+            seen.record(&mut [draft("down", NoMemberRuns)], at(0));
             seen.record(&mut [], at(0) + SignedDuration::from_secs(10));
             seen.record(&mut again, at(0) + SignedDuration::from_secs(20));
             assert_eq!(again[0].first_seen.unwrap().as_second(), begun);
@@ -281,7 +290,7 @@ mod tests {
             for (second, case) in [0, 10, 20].into_iter().zip(cases) {
                 let finding = |case: &str| Finding {
                     case: Some(case.to_owned()),
-                    ..Finding::new(Rule::N1, Severity::Critical, Subject::Clients, "it is down")
+                    ..titled(NoMemberRuns)
                 };
                 found = Vec::from_iter(case.map(finding));
                 seen.record(&mut found, at(0) + SignedDuration::from_secs(second));

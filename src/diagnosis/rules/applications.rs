@@ -5,19 +5,18 @@ mod severity;
 use super::symptoms::{log_hints, repeats};
 use super::{Rule, define_check, holder};
 use crate::causes::links;
-use rmqtop_model::queues::{Listed, is_unavailable};
-
+use crate::facts::ClientFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::client_remedy;
 use rmqtop_model::clients::connections::FEW;
 use rmqtop_model::logs::client_errors::between;
-use rmqtop_model::queues::family;
+use rmqtop_model::queues::{Listed, family, is_unavailable};
 use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::{and, count, some};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
     ClientError, Ends, ErrorObject, ErrorReason, FamilyGroup, HostName, Model, Moment, NodeName,
-    Ordered, Resource, Route, SourceKind, Subject,
+    Ordered, Resource, SourceKind, Subject,
 };
 use rmqtop_runbooks::{Advice, advice};
 use severity::{severity, waiting};
@@ -189,16 +188,14 @@ fn by_severity<'a>(
 }
 
 fn add_error(known: &mut Finding, model: &Model, error: &ClientError, severity: Severity) {
-    let line = format!("also, {} times: {}", error.count, error.describe());
     let remedy = client_remedy::advice(error, &model.aim);
     let is_new = severity > Severity::Info
         && known
             .next_step()
             .is_some_and(|step| step.words() != remedy.words());
-    let line = if is_new {
-        format!("{line}; {}", remedy.words())
-    } else {
-        line
+    let line = ClientFact::FurtherError {
+        error: Box::new(error.clone()),
+        remedy: is_new.then_some(remedy),
     };
     known.evidence.push(line.into());
     known
@@ -301,49 +298,29 @@ fn idle_timeout<'m>(
 
 fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) -> Finding {
     let Root { rule, subject } = root(error);
-    let since = |time| age(Duration::try_from(now.wall.duration_since(time)).unwrap_or_default());
-    let on = if error.hosts.is_empty() {
-        "the given log".to_owned()
-    } else {
-        format!("the log of {}", and(&error.hosts))
+    let since = |time| Duration::try_from(now.wall.duration_since(time)).unwrap_or_default();
+    let often = ClientFact::ErrorTimes {
+        times: error.count,
+        first: since(error.first),
+        last: since(error.last),
+        hosts: error.hosts.clone(),
     };
-    let often = format!(
-        "{} in {}, last {} ago, in {on}",
-        count(error.count, "time"),
-        since(error.first),
-        since(error.last)
-    );
-    let operation = error
-        .latest
-        .operation
-        .as_ref()
-        .map(|name| format!("{name}: "));
-    let names = (error.applications.len() > 1)
-        .then(|| format!("their connections are named {}", some(&error.applications)));
+    let latest = ClientFact::LatestError {
+        operation: error.latest.operation.clone(),
+        words: error.latest.words.clone(),
+    };
+    let names = (error.applications.len() > 1).then(|| ClientFact::ConnectionNames {
+        names: error.applications.clone(),
+    });
     let lifetime = error.lifetime.filter(|_| rule == Rule::A7);
     let waiting = waiting(model, error, now).filter(|_| severity == Severity::Critical);
-    let (title, step) = idle_timeout(model, error).map_or_else(
-        || (error.account(), client_remedy::advice(error, &model.aim)),
-        |(limit, hosts)| cut_off(error, &age(limit), &and(hosts)),
-    );
+    let (title, step) = title_and_step(model, error);
     Finding::new(rule, severity, subject, title)
-        .evidence([
-            often,
-            format!("{}{}", operation.unwrap_or_default(), error.latest.words),
-        ])
+        .evidence([often, latest])
         .evidence(names)
         .evidence(origin(model, error))
-        .evidence(lifetime.map(|span| {
-            format!(
-                "each of the last connections lasted {}, as if by a timeout",
-                age(span)
-            )
-        }))
-        .evidence(
-            waiting.map(|(ready, _)| {
-                format!("the queue has {} and no consumer", count(ready, "message"))
-            }),
-        )
+        .evidence(lifetime.map(|lifetime| ClientFact::SameLifetime { lifetime }))
+        .evidence(waiting.map(|(ready, _)| ClientFact::WaitingMessages { ready }))
         .step(step)
         .also_about(error.clients())
         .follows(explained_by(model, error))
@@ -351,20 +328,20 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
         .spanning(error)
 }
 
-/// The title and the step for a client that the idle timeout of these hosts cuts off.
-fn cut_off(error: &ClientError, limit: &str, hosts: &str) -> (String, Advice) {
-    (
-        format!(
-            "{} was cut off by HAProxy's idle timeout of {limit}; {}",
-            error.who(),
-            count(error.count, "time")
-        ),
-        advice!(
-            "set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in \
-                     haproxy.cfg on {hosts}, and reload HAProxy; or give the application a \
-                     heartbeat below {limit}"
-        ),
-    )
+fn title_and_step(model: &Model, error: &ClientError) -> (ClientFact, Advice) {
+    let error = Box::new(error.clone());
+    let Some((limit, hosts)) = idle_timeout(model, &error) else {
+        let step = client_remedy::advice(&error, &model.aim);
+        return (ClientFact::ErrorSeries { error }, step);
+    };
+    let title = ClientFact::IdleTimeout { error, limit };
+    let hosts = and(hosts);
+    let limit = age(limit);
+    let step = advice!(
+        "set `timeout client 3h` and `timeout server 3h` (or `timeout tunnel`) in haproxy.cfg on \
+         {hosts}, and reload HAProxy; or give the application a heartbeat below {limit}"
+    );
+    (title, step)
 }
 
 /// Adds what the broker logs beside an error that no rule knows. That may show that the client is not at fault.
@@ -379,7 +356,9 @@ fn with_remarks(mut finding: Finding, error: &ClientError, all: &[ClientError]) 
     if let Some(cause) = entries.find_map(|entry| log_hints::for_entry(entry.latest.words.raw())) {
         finding.causes = vec![cause];
     }
-    finding.evidence(remarks().map(|remark| format!("logged with it: {}", remark.latest.words)))
+    finding.evidence(remarks().map(|remark| ClientFact::LoggedWith {
+        words: remark.latest.words.clone(),
+    }))
 }
 
 /// The finding about the cluster that would explain these errors.
@@ -406,9 +385,10 @@ fn explained_by(model: &Model, error: &ClientError) -> Option<Root> {
 /// Adds the clients of `error` to the finding about the timeout that cuts them off.
 fn add_victim(finding: &mut Finding, error: &ClientError) {
     if finding.evidence.len() < LISTED {
+        let error = Box::new(error.clone());
         finding
             .evidence
-            .push(format!("it also cuts off {}", error.who()).into());
+            .push(ClientFact::FurtherVictim { error }.into());
     }
     finding
         .also_about
@@ -416,7 +396,7 @@ fn add_victim(finding: &mut Finding, error: &ClientError) {
 }
 
 /// Where a client without a name connects from. Behind a load balancer its address proves nothing.
-fn origin(model: &Model, error: &ClientError) -> Option<String> {
+fn origin(model: &Model, error: &ClientError) -> Option<ClientFact> {
     let ends = error
         .latest
         .client
@@ -425,7 +405,7 @@ fn origin(model: &Model, error: &ClientError) -> Option<String> {
         .and_then(|name| Ends::from_name(name.raw()));
     let own = ends.and_then(|ends| model.behind_balancer(ends, None));
     if let Some(own) = own {
-        return Some(format!("the last came from {}", own.ip()));
+        return Some(ClientFact::LastAddress { address: own.ip() });
     }
     let client = Some(&error.latest.client).filter(|client| client.application.is_none())?;
     let (from, to) = client.connection.as_ref()?.raw().split_once(" -> ")?;
@@ -444,15 +424,9 @@ fn origin(model: &Model, error: &ClientError) -> Option<String> {
             .collect();
         routes.into_iter().min()
     };
-    let peer = client.peer()?;
-    Some(match route() {
-        Some(Route::Direct) => format!("it gives no connection name; the last came from {peer}"),
-        Some(Route::Through(host)) => format!(
-            "it gives no connection name; the last came through the load balancer on {host}"
-        ),
-        None => {
-            format!("it gives no connection name; the last came from {peer}, which may be a proxy")
-        }
+    Some(ClientFact::UnnamedClient {
+        peer: client.peer()?.to_owned(),
+        route: route(),
     })
 }
 
@@ -465,14 +439,16 @@ fn with_family(
         return finding;
     };
     let others = || family.members.iter().skip(1).map(|(_, error)| *error);
-    finding.title = format!(
-        "{}; likewise {} more named {pattern}",
-        finding.title,
-        others().count()
-    );
-    let names = others().filter_map(|error| Some(error.latest.object.as_ref()?.name()));
+    let title = ClientFact::ErrorFamily {
+        fact: Box::new(finding.title),
+        others: others().count(),
+        pattern: pattern.clone(),
+    };
+    finding.title = title.into();
+    let objects = others().filter_map(|error| error.latest.object.as_ref());
+    let names = objects.map(ErrorObject::name).cloned().collect();
     finding
-        .evidence([format!("the others: {}", some(names))])
+        .evidence([ClientFact::OtherObjects { names }])
         .also_about(others().map(|error| root(error).subject))
         .also_about(others().flat_map(ClientError::clients))
 }

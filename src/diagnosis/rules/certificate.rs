@@ -4,16 +4,17 @@
 use super::Rule;
 use super::broker::admission;
 use super::front::canary::{is_spared, ways};
-use crate::causes::fact::Fact;
+use crate::facts::vip::{CertificatePlace, ClientEndpoint};
+use crate::facts::{SymptomFact, VipFact};
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::next::on_cluster;
 use jiff::{SignedDuration, Timestamp};
 use rmqtop_model::haproxy::server_mapping::port_of;
-use rmqtop_model::text::format::age;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
-    CanaryPath, Greeting, HostEntry, HostName, Lapse, Model, Moment, NodeName, Program, TlsListener,
+    CanaryPath, Greeting, HostEntry, Lapse, Model, Moment, NodeName, Program, SourceKind,
+    TlsListener,
 };
 use rmqtop_runbooks::{Runbook, advice};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,30 +32,22 @@ fn lapse_of(listener: &TlsListener, now: Moment) -> Option<Lapse> {
     listener.validity()?.lapse(now.wall)
 }
 
-/// Where a certificate is served.
-#[derive(PartialEq, Eq, strum::Display)]
-enum CertificatePlace {
-    /// In the words of the canary's paths, so that each place is named once.
-    #[strum(to_string = "{0}")]
-    Path(String),
-    #[strum(to_string = "the management API of {0}")]
-    Api(HostName),
-}
-
 fn place((host, listener): OnHost<'_>) -> CertificatePlace {
-    match (&host.node, listener.program) {
+    let endpoint = match (&host.node, listener.program) {
         (Some(node), Program::Broker) if listener.is_for_clients() => {
-            CertificatePlace::Path(node.to_string())
+            ClientEndpoint::Broker(node.clone())
         }
-        (_, Program::Broker) => CertificatePlace::Api(host.name.clone()),
-        (_, Program::Haproxy | Program::Keepalived) => {
-            CertificatePlace::Path(format!("HAProxy on {}", host.name))
-        }
-    }
+        (_, Program::Broker) => ClientEndpoint::Api(host.name.clone()),
+        (_, Program::Haproxy | Program::Keepalived) => ClientEndpoint::Balancer(host.name.clone()),
+    };
+    let source = SourceKind::Admission;
+    CertificatePlace { endpoint, source }
 }
 
+/// Each place is named once, however many sources show it.
 fn note<K: Ord>(places: &mut BTreeMap<K, Vec<CertificatePlace>>, key: K, place: CertificatePlace) {
-    if !places.values().flatten().any(|it| *it == place) {
+    let mut known = places.values().flatten();
+    if !known.any(|other| other.endpoint == place.endpoint) {
         places.entry(key).or_default().push(place);
     }
 }
@@ -80,7 +73,7 @@ fn renewing(model: &Model, finding: Finding, at: &[OnHost<'_>], now: Moment) -> 
     }
     if files.is_empty() && !at.is_empty() {
         return finding
-            .causes([Fact::CertificateNotLoaded])
+            .causes([SymptomFact::CertificateNotLoaded])
             .answered_by(Runbook::CertificateReload);
     }
     let files = files
@@ -101,7 +94,7 @@ fn lapses(model: &Model, now: Moment) -> (BTreeMap<Lapse, Vec<CertificatePlace>>
     for (way, place) in ways(model) {
         let greeting = model.greeting(&way, now);
         if let Some(lapse) = greeting.and_then(|it| it.failure()?.lapse) {
-            note(&mut places, lapse, CertificatePlace::Path(place));
+            note(&mut places, lapse, place.into());
             is_felt |= carries_clients(model, &way, now);
         }
     }
@@ -118,7 +111,7 @@ fn lapses(model: &Model, now: Moment) -> (BTreeMap<Lapse, Vec<CertificatePlace>>
             .failure()
             .and_then(|it| Lapse::of(it.message.as_str()))
         {
-            note(&mut places, lapse, CertificatePlace::Api(host.clone()));
+            note(&mut places, lapse, ClientEndpoint::Api(host.clone()).into());
             // The clients' port usually has the same certificate.
             is_felt |= model.tls_listeners(host, now).is_empty();
         }
@@ -136,28 +129,19 @@ pub(super) fn lapsed(model: &Model, now: Moment) -> Option<Finding> {
     };
     // Expired certificates sort first.
     let (first, at) = places.first_key_value()?;
-    let state = match first {
-        Lapse::Expired(_) => "has expired",
-        Lapse::Early(_) => "is not valid yet",
-    };
     // Where a member's clients and its API share a certificate, the title is about the clients.
-    let mut named: Vec<&CertificatePlace> = at
-        .iter()
-        .filter(|it| matches!(it, CertificatePlace::Path(_)))
-        .collect();
+    let mut named = at.clone();
+    named.retain(|place| !matches!(place.endpoint, ClientEndpoint::Api(_)));
     if named.is_empty() {
-        named.extend(at);
+        named.clone_from(at);
     }
-    let title = format!("the certificate of {} {state}", and(named));
-    let dates = places.iter().map(|(lapse, at)| {
-        let words = match lapse {
-            Lapse::Expired(Some(end)) => format!("expired on {}", date(*end)),
-            Lapse::Expired(None) => "expired".to_owned(),
-            Lapse::Early(Some(start)) => format!("not valid before {}", date(*start)),
-            Lapse::Early(None) => "not valid yet".to_owned(),
-        };
-        format!("{}: {words}", and(at))
-    });
+    let title = match first {
+        Lapse::Expired(_) => VipFact::CertificateExpired { at: named },
+        Lapse::Early(_) => VipFact::CertificateEarly { at: named },
+    };
+    let dates = places
+        .into_iter()
+        .map(|(lapse, at)| VipFact::CertificateLapse { at, lapse });
     let finding = Finding::new(Rule::S7, severity, model.subject(), title);
     let finding = finding.evidence(dates);
     let mut at: Vec<OnHost<'_>> = listeners(model, now).collect();
@@ -192,7 +176,7 @@ pub(super) fn expiring(model: &Model, now: Moment) -> Option<Finding> {
         if let Some(Greeting::Served(report)) = model.greeting(&way, now)
             && let Some(valid) = report.certificate.filter(|it| it.ends_soon(now.wall))
         {
-            note(&mut places, valid.until, CertificatePlace::Path(place));
+            note(&mut places, valid.until, place.into());
         }
     }
     let mut due = Vec::new();
@@ -204,17 +188,13 @@ pub(super) fn expiring(model: &Model, now: Moment) -> Option<Finding> {
     }
     let (first, at) = places.first_key_value()?;
     let left = first.duration_since(now.wall).max(SignedDuration::ZERO);
-    let title = format!(
-        "the certificate of {} expires in {}",
-        and(at),
-        age(left.unsigned_abs())
-    );
-    let dates = places.iter();
-    let dates = dates.map(|(end, at)| format!("{}: valid until {}", and(at), date(*end)));
+    let title = VipFact::CertificateExpiring {
+        at: at.clone(),
+        left: left.unsigned_abs(),
+    };
+    let dates = places
+        .into_iter()
+        .map(|(end, at)| VipFact::CertificateEnd { at, end });
     let finding = Finding::new(Rule::S8, Severity::Warning, model.subject(), title);
     Some(renewing(model, finding.evidence(dates), &due, now))
-}
-
-fn date(at: Timestamp) -> String {
-    at.strftime("%Y-%m-%d %H:%M UTC").to_string()
 }

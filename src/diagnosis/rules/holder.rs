@@ -1,22 +1,19 @@
 //! Names the application that holds an exhausted resource, with its trend, and says how to contain it. A higher limit would only
 //! feed a leak. Used by the findings about limits and descriptors.
 
-use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Cause, WithStep};
+use crate::facts::ResourceFact;
+use crate::facts::resources::{FamilyNames, HeldConnections};
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::next::on_cluster;
-use rmqtop_model::clients::identity::addresses;
 use rmqtop_model::queues::family;
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::count;
 use rmqtop_model::{
     ApplicationName, ClientError, ConnectionRow, ErrorReason, IntoTree, LimitOwner, Model, Moment,
     NodeName, Ordered, QueueRow, Shown, SourceKind, VhostName,
 };
 use rmqtop_runbooks::{Advice, Runbook, Suggestion, advice};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 /// Fewer than this many are no leak.
@@ -26,43 +23,10 @@ const TREND: u64 = 600_000;
 
 /// The application that has most of some connections, or most of the newest.
 pub(super) struct Holder<'a> {
-    name: ApplicationName,
     pub(crate) user: &'a Shown,
     pub(crate) connections: Vec<&'a ConnectionRow>,
-    total: usize,
-    machines: Option<String>,
-    /// How many it has opened lately, and within what time.
-    trend: Option<(usize, Duration)>,
+    held: HeldConnections,
     is_leaking: bool,
-    /// The age of the list, if clearly fewer connections have been counted since.
-    outdated: Option<Duration>,
-}
-
-impl fmt::Display for Holder<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(span) = self.outdated {
-            write!(f, "{} ago, ", age(span))?;
-        }
-        let holds = if self.outdated.is_some() {
-            "held"
-        } else {
-            "holds"
-        };
-        write!(
-            f,
-            "the user {} {holds} {} of {} connections as the application {}",
-            self.user,
-            self.connections.len(),
-            self.total,
-            self.name
-        )?;
-        if let Some(machines) = &self.machines {
-            write!(f, ", from {machines}")?;
-        }
-        self.trend.map_or(Ok(()), |(opened, span)| {
-            write!(f, "; it opened {opened} within {}", age(span))
-        })
-    }
 }
 
 fn connections(model: &Model, now: Moment) -> impl Iterator<Item = &ConnectionRow> {
@@ -119,25 +83,36 @@ pub(super) fn among(
     let has_changed = model
         .connection_count(now)
         .is_some_and(|count| count * 10 < listed * 9);
-    Some(Holder {
-        outdated: model.connections.age(now).filter(|_| has_changed),
-        name,
-        user: connections.first()?.user.as_ref()?,
+    let user = connections.first()?.user.as_ref()?;
+    let is_leaking = idle >= MANY.max(origins.len() * 3).max(connections.len() / 2);
+    let held = HeldConnections {
+        application: name,
+        user: user.clone(),
+        own: connections.len(),
         total: rows.len(),
-        trend: opened
-            .first()
-            .zip(opened.last())
-            .filter(|_| opened.len() > 1)
-            .map(|(last, first)| {
-                (
-                    opened.len(),
-                    Duration::from_millis((last - first).max(1000)),
-                )
-            }),
-        is_leaking: idle >= MANY.max(origins.len() * 3).max(connections.len() / 2),
-        machines: addresses(origins),
+        origins,
+        trend: trend(&opened),
+        outdated: if has_changed {
+            model.connections.age(now)
+        } else {
+            None
+        },
+    };
+    Some(Holder {
+        user,
         connections,
+        held,
+        is_leaking,
     })
+}
+
+/// How many connections were opened, and within what time. `opened` has the newest first.
+fn trend(opened: &[u64]) -> Option<(usize, Duration)> {
+    let [last, .., first] = opened else {
+        return None;
+    };
+    let span = Duration::from_millis((last - first).max(1000));
+    Some((opened.len(), span))
 }
 
 /// The connections without a use. A consumer waits for work, and each device is a client of its own.
@@ -163,6 +138,11 @@ pub(super) fn on_node<'a>(model: &'a Model, node: &NodeName, now: Moment) -> Opt
 }
 
 impl Holder<'_> {
+    pub(super) fn fact(&self) -> ResourceFact {
+        let held = self.held.clone();
+        ResourceFact::LargestHolder { held }
+    }
+
     /// How to contain it, if it leaks. A cap counts all connections of a user, so it leaves room for the user's others.
     pub(super) fn capping(&self, model: &Model, limit: u64) -> Option<Cause> {
         let rows = model
@@ -176,13 +156,13 @@ impl Holder<'_> {
                 && !self.connections.iter().any(|own| own.name == row.name)
         });
         let (elsewhere, foreign): (Vec<_>, Vec<_>) =
-            others.partition(|row| model.identity_of(row).application == self.name);
-        let cause = Fact::IdleConnections {
-            application: self.name.clone(),
+            others.partition(|row| model.identity_of(row).application == self.held.application);
+        let cause = ResourceFact::IdleConnections {
+            application: self.held.application.clone(),
         };
         let repair = format!(
             "restart {}, and make it reuse or close its connections; if it needs them all, raise the limit of {limit}",
-            self.name
+            self.held.application
         );
         if !foreign.is_empty() {
             return Some(cause.then(format!(
@@ -234,25 +214,25 @@ pub(super) fn of_limit(
         if matches!(owner, LimitOwner::User(_)) {
             cause = cause.then(format!(
                 "keep the limit; restart {}, and make it reuse or close its connections",
-                holder.name
+                holder.held.application
             ));
-            if holder.connections.len() == holder.total {
+            if holder.connections.len() == holder.held.total {
                 finding.severity = Severity::Warning;
             }
         }
-        finding.title = format!(
-            "{}; {} of user {} holds {}",
-            finding.title,
-            holder.name,
-            holder.user,
-            holder.connections.len()
-        );
+        let title = ResourceFact::LimitHolder {
+            fact: Box::new(finding.title),
+            application: holder.held.application.clone(),
+            user: holder.user.clone(),
+            connections: holder.connections.len(),
+        };
+        finding.title = title.into();
         finding.runbook = None;
         finding.causes = vec![cause];
     }
     finding
-        .evidence([holder.to_string()])
-        .also_about([holder.name])
+        .evidence([holder.fact()])
+        .also_about([holder.held.application])
 }
 
 /// Completes a finding about the channels of a user, or of all.
@@ -280,13 +260,10 @@ pub(super) fn of_channels(
             .unsigned_abs()
             .checked_sub(row.connected_at?)
     });
-    let trend = since.map_or_default(|millis| {
-        format!(", gathered within {}", age(Duration::from_millis(millis)))
-    });
     if let Some(row) = fullest {
         let close = on_cluster(model, Runbook::ConnectionClose.command().word(&row.name));
         finding.causes = vec![
-            Fact::ManyChannels {
+            ResourceFact::ManyChannels {
                 application: name.clone(),
                 channels: row.channels.unwrap_or(0),
             }
@@ -297,13 +274,13 @@ pub(super) fn of_channels(
             )),
         ];
     }
-    finding
-        .evidence([format!(
-            "{name} holds {} on {}{trend}",
-            count(sum(&own), "channel"),
-            count(own.len(), "connection")
-        )])
-        .also_about([name])
+    let held = ResourceFact::HoldsChannels {
+        application: name.clone(),
+        channels: sum(&own),
+        connections: own.len(),
+        within: since.map(Duration::from_millis),
+    };
+    finding.evidence([held]).also_about([name])
 }
 
 /// Completes a finding about refused declarations with the largest family of queues, if their limit is the reason.
@@ -345,18 +322,15 @@ pub(super) fn of_queues(
         .map(|row| row.name.0.raw())
         .into_set();
     let unused = idle.len();
-    let pattern = family
-        .pattern
-        .filter(|pattern| pattern.raw() != "*")
-        .map_or_else(
-            || format!("like {}", family.first.name),
-            |pattern| pattern.to_string(),
-        );
+    let names = match family.pattern {
+        Some(pattern) if pattern.raw() != "*" => FamilyNames::Pattern(pattern),
+        _ => FamilyNames::Like(family.first.name.clone()),
+    };
     if size >= MANY {
         let delete = family::regex(&idle, rows.iter().map(|row| row.name.0.raw()))
             .map(|regex| deletion(model, &family.first.vhost, &regex));
-        let cause = Fact::UnusedQueues {
-            pattern: pattern.clone(),
+        let cause = ResourceFact::UnusedQueues {
+            names: names.clone(),
             unused,
         };
         finding.causes = vec![cause.then(advice!(
@@ -364,10 +338,12 @@ pub(super) fn of_queues(
             delete.unwrap_or_default()
         ))];
     }
-    finding.evidence([format!(
-        "{size} of the {} queues there are named {pattern}, and {unused} of those have no consumer",
-        rows.len()
-    )])
+    finding.evidence([ResourceFact::LargestFamily {
+        names,
+        size,
+        total: rows.len(),
+        unused,
+    }])
 }
 
 fn deletion(model: &Model, vhost: &VhostName, regex: &str) -> Advice {

@@ -2,6 +2,8 @@
 //! healthy.
 
 use super::{Rule, define_check};
+use crate::facts::SymptomFact;
+use crate::facts::symptoms::words::Recurrence;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use jiff::Timestamp;
@@ -9,7 +11,6 @@ use rmqtop_model::Front;
 use rmqtop_model::HostName;
 use rmqtop_model::NodeName;
 use rmqtop_model::changes::span;
-use rmqtop_model::text::format::age;
 use rmqtop_model::{ChangeKind, Model, Moment, SourceKind, Span, Subject};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -71,15 +72,6 @@ pub(crate) fn last_run(times: &[Timestamp]) -> &[Timestamp] {
     runs.last().unwrap_or_default()
 }
 
-/// `6 times in 2m 30s`.
-pub(crate) fn how_often(times: usize, span: &Span) -> String {
-    let lasted = span::between(span.began.unwrap_or(span.last_seen), span.last_seen);
-    format!(
-        "{times} times in {}",
-        age(Duration::from_secs(lasted.as_secs()))
-    )
-}
-
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut series: Vec<(Disruption<'_>, Vec<Timestamp>)> = Vec::new();
     for change in model.changes.entries() {
@@ -100,11 +92,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 
 fn finding(kind: Disruption<'_>, times: &[Timestamp], now: Moment) -> Option<Finding> {
     let span = Span::of_series(times, now.wall).filter(|_| times.len() >= OFTEN)?;
-    let often = how_often(times.len(), &span);
+    let often = Recurrence::new(times.len(), &span);
     let draft = |severity, subject, title| Finding::new(Rule::F9, severity, subject, title);
     let finding = match kind {
         Disruption::VipMoved(address) => {
-            let title = format!("the VIP {address} moved {often}");
+            let title = SymptomFact::VipMoves { address, often };
             let mut finding = draft(Severity::Warning, Subject::Vip(address), title);
             finding
                 .impact
@@ -113,13 +105,20 @@ fn finding(kind: Disruption<'_>, times: &[Timestamp], now: Moment) -> Option<Fin
                 .step("read keepalived's log on both hosts, which says why it gave the address up")
         }
         Disruption::VipDropped(address, host) => {
-            let title = format!("{host} lost the VIP {address} and took it back {often}");
+            let title = SymptomFact::VipDrops {
+                address,
+                host: host.clone(),
+                often,
+            };
             draft(Severity::Warning, Subject::Vip(address), title).step(format!(
                 "read keepalived's log on {host}, and find what removes the address"
             ))
         }
         Disruption::ContactLost(node) => {
-            let title = format!("{node} lost contact with its peers {often}");
+            let title = SymptomFact::ContactLosses {
+                node: node.clone(),
+                often,
+            };
             draft(Severity::Warning, Subject::Node(node.clone()), title).step(
                 "look at its network, and at its load: the brokers' logs say how each connection \
                  ended",
@@ -127,13 +126,19 @@ fn finding(kind: Disruption<'_>, times: &[Timestamp], now: Moment) -> Option<Fin
         }
         // Some sites reload it all day, and their clients stay.
         Disruption::HaproxyReloaded(host) => {
-            let title = format!("HAProxy on {host} was reloaded or restarted {often}");
+            let title = SymptomFact::HaproxyReloads {
+                host: host.clone(),
+                often,
+            };
             draft(Severity::Info, Subject::Balancer(host.clone()), title).step(format!(
                 "find what reloads it: `journalctl -u haproxy` on {host} has each time"
             ))
         }
         Disruption::MemberLeft(node) => {
-            let title = format!("{node} went away {often}");
+            let title = SymptomFact::Departures {
+                node: node.clone(),
+                often,
+            };
             draft(Severity::Warning, Subject::Node(node.clone()), title).follows(Root::member(node))
         }
     };

@@ -3,14 +3,15 @@
 
 use super::queues::replicas;
 use super::{Rule, Trait, define_check};
-use crate::causes::cause::{Cause, Why};
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Why, WithStep};
+use crate::facts::JournalFact;
+use crate::facts::runs::{Deed, Remainder};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::on_member;
 use jiff::{SignedDuration, Timestamp};
-use rmqtop_model::cluster::run_facts::{ago, describe, outstanding};
-use rmqtop_model::text::words::some;
+use rmqtop_model::changes::span;
+use rmqtop_model::cluster::run_facts::outstanding;
 use rmqtop_model::{
     AlarmLimit, ClusterPart, FailureKind, Front, HostName, IntoTree, Leftover, Model, Moment,
     NodeName, NodeStats, PartCondition, Progress, Rmqtop, RunFact, RunId, Subject, Trace,
@@ -65,7 +66,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
                 .iter()
                 .any(|trace| !matches!(trace.part, ClusterPart::Policy(..))) =>
         {
-            let title = format!("{} is running {} (run {})", run.who, run.runbook, run.id);
+            let title = JournalFact::RunUnderWay {
+                run: run.id.clone(),
+                runbook: run.runbook,
+                who: run.who.clone(),
+            };
             Some(Finding::new(
                 Rule::R2,
                 Severity::Info,
@@ -89,16 +94,11 @@ fn unfinished(
     leftovers: &[Leftover<'_>],
     now: Moment,
 ) -> Option<Finding> {
-    let own: Vec<&Trace> = leftovers
+    let own: Vec<Trace> = leftovers
         .iter()
         .filter(|left| left.run.id == run.id)
-        .map(|left| left.trace)
+        .map(|left| left.trace.clone())
         .collect();
-    let end = if run.progress == Progress::Failed {
-        "failed"
-    } else {
-        "was interrupted"
-    };
     let is_repeated = run.runbook != RunFact::PROCEDURE
         && model
             .runs
@@ -106,26 +106,27 @@ fn unfinished(
             .any(|later| later.runbook == run.runbook && later.last_event > run.last_event);
     let has_rest = run.goes_member_by_member
         || (run.traces.is_empty() && run.progress == Progress::Interrupted);
-    let (severity, state) = match describe(&own).or_else(|| {
-        Some(format!(
-            "{} without its replicas",
-            lacking_replicas(model, run, now)?
-        ))
-    }) {
-        Some(left) => (Severity::Warning, format!("left {left}")),
-        None if has_rest && !is_repeated && now.wall.duration_since(run.last_event) < REMINDS => {
-            (Severity::Info, "is not finished".to_owned())
-        }
-        None => return None,
+    let has_leftovers = !own.is_empty();
+    let (severity, remainder) = if has_leftovers {
+        (Severity::Warning, Remainder::OutOfService(own))
+    } else if let Some(node) = lacking_replicas(model, run, now) {
+        (Severity::Warning, Remainder::MissingReplicas(node.clone()))
+    } else if has_rest && !is_repeated && now.wall.duration_since(run.last_event) < REMINDS {
+        (Severity::Info, Remainder::Steps)
+    } else {
+        return None;
     };
-    let title = format!("{} by {} {end}, and {state}", run.runbook, run.who);
-    let step = way_on(model, run, !own.is_empty());
-    let cause = by_run(format!(
-        "it ended {}: {}",
-        ago(run.last_event, now),
-        run.done
-    ))
-    .then(step);
+    let title = JournalFact::RunUnfinished {
+        runbook: run.runbook,
+        who: run.who.clone(),
+        progress: run.progress,
+        remainder,
+    };
+    let ended = JournalFact::RunEnded {
+        ago: span::between(run.last_event, now.wall),
+        done: run.done.clone(),
+    };
+    let cause = ended.then(way_on(model, run, has_leftovers));
     Some(Finding::new(Rule::R1, severity, Subject::Run(run.id.clone()), title).causes([cause]))
 }
 
@@ -167,14 +168,13 @@ fn explain_beside_traces(model: &Model, finding: &mut Finding, now: Moment) {
         None
     };
     if let Some(run) = run {
-        let words = format!(
-            "{} ran {} on it {} (run {})",
-            run.who,
-            run.runbook,
-            ago(run.last_event, now),
-            run.id
-        );
-        finding.causes = vec![by_run(words)];
+        let cause = JournalFact::RunOnMember {
+            run: run.id.clone(),
+            runbook: run.runbook,
+            who: run.who.clone(),
+            ago: span::between(run.last_event, now.wall),
+        };
+        finding.causes = vec![cause.into()];
         if lacking_replicas(model, run, now).is_some() {
             finding.part_of = Some(Root::new(Rule::R1, Subject::Run(run.id.clone())));
         }
@@ -215,13 +215,16 @@ fn changed_limit(model: &Model, run: &RunFact, now: Moment) -> Option<Finding> {
     let has_lasted =
         i128::from(stats.uptime_ms?) > now.wall.duration_since(run.last_event).as_millis();
     (has_lasted && usual.abs_diff(own) > own / 20).then(|| {
-        let title = format!(
-            "{} set {limit} on {node} {}; the other members have another limit",
-            run.who,
-            ago(run.last_event, now)
-        );
+        let title = JournalFact::LimitChanged {
+            who: run.who.clone(),
+            limit: *limit,
+            node: node.clone(),
+            ago: span::between(run.last_event, now.wall),
+        };
         Finding::new(Rule::R3, Severity::Info, Subject::Node(node.clone()), title)
-            .causes([by_run(format!("alarm-relief (run {})", run.id))])
+            .causes([JournalFact::AlarmRelief {
+                run: run.id.clone(),
+            }])
             .step(advice!(
                 "`rabbitmqctl -n {node} {command} {usual}` gives it theirs; {} restores its \
                  configured one",
@@ -244,16 +247,18 @@ fn kept_policy(model: &Model, run: &RunFact, now: Moment) -> Option<Finding> {
         return None;
     }
     let rows = model.queue_rows(now).0.iter();
-    let mut names = rows
+    let queues: Vec<_> = rows
         .filter(|row| row.vhost == *vhost && row.policy.as_ref() == Some(&name.0))
-        .map(|row| &row.name)
-        .peekable();
-    let subject = Subject::queue(vhost, names.peek()?);
-    let title = format!("the deleted policy {name} still applies to {}", some(names));
-    let cause = by_run(format!(
-        "the broker did not update them when the run {} deleted it",
-        run.id
-    ));
+        .map(|row| row.name.clone())
+        .collect();
+    let subject = Subject::queue(vhost, queues.first()?);
+    let title = JournalFact::PolicyKept {
+        policy: name.clone(),
+        queues,
+    };
+    let cause = JournalFact::QueuesNotUpdated {
+        run: run.id.clone(),
+    };
     Some(
         Finding::new(Rule::Q21, Severity::Warning, subject, title).causes([cause.then(advice!(
             "change any policy of the vhost {vhost} with {}",
@@ -282,23 +287,23 @@ fn reports(finding: &Finding, trace: &Trace) -> bool {
 }
 
 fn name_cause(finding: &mut Finding, left: &Leftover<'_>, now: Moment) {
+    let deed = Box::new(Deed::new(left, now));
     if left.is_confirmed {
         // A step that repairs something stays; a search for the cause does not.
         finding
             .causes
             .retain(|cause| cause.step.is_some() && !matches!(cause.why, Some(Why::NotKnown(_))));
-        finding.causes.insert(0, by_run(left.words("it", now)));
+        finding
+            .causes
+            .insert(0, JournalFact::LeftByRun { deed }.into());
         finding.is_by_run = true;
         finding.first_seen = Timestamp::from_second(left.trace.sent.as_second()).ok();
     } else {
-        let words = left.words(&left.trace.part, now);
-        let unconfirmed = Why::NotKnown(Some(format!("the last known change: {words}")));
+        let change = JournalFact::LastKnownChange { deed };
         let mut causes = finding.causes.iter_mut();
         match causes.find(|cause| matches!(cause.why, Some(Why::NotKnown(_)))) {
-            Some(unknown) => unknown.why = Some(unconfirmed),
-            None => finding
-                .evidence
-                .push(format!("the last known change: {words}").into()),
+            Some(unknown) => unknown.why = Some(Why::NotKnown(Some(change.into()))),
+            None => finding.evidence.push(change.into()),
         }
     }
 }
@@ -355,7 +360,9 @@ pub(crate) fn explain(model: &Model, mut findings: Vec<Finding>, now: Moment) ->
             .next()
             .filter(|_| finding.rule == Rule::N5 && stopped().count() >= away)
         {
-            finding.causes.insert(0, by_run(left.words("them", now)));
+            let deed = Box::new(Deed::new(left, now));
+            let cause = JournalFact::MembersLeftByRun { deed };
+            finding.causes.insert(0, cause.into());
             finding.part_of = Some(root.clone()).filter(|root| *root != own);
             finding.is_by_run = true;
         }
@@ -410,10 +417,6 @@ impl RunClues {
         };
         (std::mem::replace(self, clues) != *self).then(|| self.hosts.clone())
     }
-}
-
-fn by_run(account: String) -> Cause {
-    Fact::ByRun { account }.into()
 }
 
 /// How to finish an unfinished run, or to undo what it has left behind.

@@ -11,29 +11,18 @@ pub(crate) mod repeats;
 pub(crate) mod stopped;
 pub mod vanishing;
 
+pub(crate) use crate::facts::symptoms::words::queue_label;
+
 use super::Rule;
+use crate::facts::SymptomFact;
+use crate::facts::symptoms::words::Tally;
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
-use rmqtop_model::text::format::age;
-use rmqtop_model::{Model, Ordered, QueueName, VhostName};
+use rmqtop_model::{Model, Ordered};
 use std::cmp::Reverse;
-use std::time::Duration;
 
 /// How many further cases a finding lists.
 const LISTED: usize = 5;
-
-pub(super) fn seconds(count: u64) -> String {
-    age(Duration::from_secs(count))
-}
-
-/// `orders`, or `orders (vhost shop)`.
-pub(super) fn queue_label(vhost: &VhostName, name: &QueueName) -> String {
-    if vhost.0.raw() == "/" {
-        name.to_string()
-    } else {
-        format!("{name} (vhost {vhost})")
-    }
-}
 
 /// Drops the symptoms that a rule reports in full.
 pub(crate) fn drop_explained(found: &mut Vec<Finding>) {
@@ -84,24 +73,29 @@ fn merge(model: &Model, found: &mut Vec<Finding>, rule: Rule) {
         first.also_about.push(own);
     }
     if rule == Rule::F2 && loose.len() > 0 {
-        first.title = format!("{}; likewise {} more", first.title, loose.len());
+        first.title = SymptomFact::Likewise {
+            fact: Box::new(first.title),
+            others: loose.len(),
+        }
+        .into();
     }
-    let unlisted = loose.len().saturating_sub(LISTED);
-    let others = loose
-        .take(LISTED)
-        .map(|other| {
-            match other
-                .next_step()
-                .filter(|step| Some(*step) != first.next_step())
-            {
-                Some(step) => format!("also: {}; for that: {}", other.title, step.words()),
-                None => format!("also: {}", other.title),
-            }
-        })
-        .collect::<Vec<_>>();
-    found.push(
-        first
-            .evidence(others)
-            .evidence((unlisted > 0).then(|| format!("and {unlisted} more"))),
-    );
+    let unlisted = Tally {
+        number: loose.len().saturating_sub(LISTED),
+        origin: first.title.origin(),
+    };
+    for other in loose.take(LISTED) {
+        let fact = Box::new(other.title.clone());
+        let case = match other.next_step() {
+            Some(step) if Some(step) != first.next_step() => SymptomFact::OtherCaseWithStep {
+                fact,
+                step: Box::new(step.clone()),
+            },
+            Some(_) | None => SymptomFact::OtherCase { fact },
+        };
+        first.evidence.push(case.into());
+    }
+    if unlisted.number > 0 {
+        first = first.evidence([SymptomFact::UnlistedCases { cases: unlisted }]);
+    }
+    found.push(first);
 }

@@ -4,10 +4,9 @@ mod named;
 
 use super::{Rule, define_check};
 use crate::causes::cause::NextStep;
+use crate::facts::{Fact, ResourceFact, SourceFact};
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
-use rmqtop_model::text::format::{age, share};
-use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{Demand, Model, Moment, NodeView, Ordered, QueueRow, SourceKind, Subject};
 use std::time::Duration;
 
@@ -55,8 +54,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found
 }
 
-fn beyond(subject: Subject, title: String, key: &str, limit: u64) -> Finding {
-    let evidence = format!("your configuration sets `{key} = {limit}`");
+fn beyond(subject: Subject, title: impl Into<Fact>, key: &'static str, limit: u64) -> Finding {
+    let evidence = ResourceFact::Threshold { key, limit };
     Finding::new(Rule::T1, Severity::Warning, subject, title).evidence([evidence])
 }
 
@@ -78,29 +77,26 @@ fn queues(model: &Model, most: u64, now: Moment) -> Option<Finding> {
         return None;
     }
     deep.order_by_key(|row| std::cmp::Reverse(messages(row)));
-    let have = if deep.len() == 1 { "has" } else { "have" };
-    let title = format!(
-        "{} {have} more than {}",
-        count(deep.len(), "queue"),
-        count(most, "message")
-    );
-    let named = deep
-        .iter()
-        .map(|row| format!("{} {}", row.name, messages(row)));
+    let title = ResourceFact::DeepQueues {
+        queues: deep.len(),
+        limit: most,
+    };
+    let depths = deep.iter().map(|row| (row.name.clone(), messages(row)));
     let finding = beyond(model.subject(), title, "queue_messages", most);
-    Some(finding.evidence([some(named)]))
+    Some(finding.evidence([ResourceFact::QueueDepths {
+        queues: depths.collect(),
+    }]))
 }
 
 /// With this many queues, messages are counted only on request.
 fn uncounted(model: &Model, most: u64) -> Finding {
-    let title =
-        "queue depths are not checked: there are too many queues to count their messages often";
+    let title = ResourceFact::DepthsUnchecked;
     let severity = if model.depths.failure().is_some() {
         Severity::Unknown
     } else {
         Severity::Info
     };
-    let finding = beyond(model.subject(), title.to_owned(), "queue_messages", most);
+    let finding = beyond(model.subject(), title, "queue_messages", most);
     let next =
         NextStep::from("sort the queues by READY, which counts them; `check` does it each time");
     Finding {
@@ -117,23 +113,29 @@ fn connections(model: &Model, most: u64, now: Moment) -> Option<Finding> {
         .connection_count(now)
         .or_else(of_one_side)
         .filter(|open| *open > most)?;
-    let title = format!("{open} client connections are open");
+    let title = ResourceFact::OpenConnections { open };
     Some(beyond(model.subject(), title, "connections", most))
 }
 
 fn skew(model: &Model, most: u64, now: Moment) -> Option<Finding> {
     let shares = model.shares(now)?;
     let (node, skew) = shares.skew().filter(|(_, skew)| *skew > most)?;
-    let title = format!("{node} has {skew} % more connections than an even share");
+    let title = ResourceFact::ConnectionSkew {
+        node: node.clone(),
+        percent: skew,
+    };
     let finding = beyond(model.subject(), title, "skew", most);
-    Some(finding.evidence([format!("connections: {}", shares.words())]))
+    Some(finding.evidence([ResourceFact::ConnectionShares { shares }]))
 }
 
 fn memory(node: &NodeView<'_>, most: u64) -> Option<Finding> {
     let stats = node.stats?;
     let (used, limit) = stats.memory_used.zip(stats.memory_limit)?;
     let percent = used.saturating_mul(100).checked_div(limit)?;
-    let title = format!("{} uses {percent} % of its memory watermark", node.name);
+    let title = ResourceFact::WatermarkUse {
+        node: node.name.clone(),
+        percent,
+    };
     (percent > most).then(|| beyond(node.subject(), title, "memory_percent", most))
 }
 
@@ -143,8 +145,11 @@ fn disks(model: &Model, least: u64, now: Moment) -> Vec<Finding> {
         let machine = Model::current(&model.machines, host, SourceKind::Machine, now)?;
         let (disk, space) = machine.fullest()?;
         let percent = space.free.saturating_mul(100).checked_div(space.size)?;
-        let left = share(space.free, space.size)?;
-        let title = format!("{disk} on {host} has {left} of its space left");
+        let title = ResourceFact::SpaceLeft {
+            host: host.clone(),
+            disk: disk.clone(),
+            space: *space,
+        };
         let subject = Subject::Host(host.clone());
         (percent < least).then(|| beyond(subject, title, "disk_free_percent", least))
     });
@@ -160,7 +165,10 @@ fn ages(model: &Model, most: Duration, now: Moment) -> Vec<Finding> {
     });
     let old = always.filter_map(|status| {
         let since = now.since(status.answered_at?);
-        let title = format!("{} last answered {} ago", status.source, age(since));
+        let title = SourceFact::OldAnswer {
+            source: status.source.clone(),
+            since,
+        };
         let subject = Subject::Host(status.source.host.clone());
         (since > most).then(|| beyond(subject, title, "age_s", most.as_secs()))
     });

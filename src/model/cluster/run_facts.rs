@@ -179,7 +179,7 @@ pub fn describe(traces: &[&Trace]) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-pub fn ago(then: Timestamp, now: Moment) -> String {
+fn ago(then: Timestamp, now: Moment) -> String {
     format!(
         "{} ago",
         age(Duration::try_from(now.wall.duration_since(then)).unwrap_or_default())

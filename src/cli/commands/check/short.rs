@@ -87,10 +87,11 @@ fn consequences(
 ) -> impl Iterator<Item = (&'static str, String)> {
     let (unread, effects): (Vec<&Finding>, Vec<&Finding>) =
         below.iter().partition(|finding| finding.rule == Rule::S1);
-    let effects: Vec<&str> = effects
+    let effects: Vec<String> = effects
         .iter()
-        .filter(|effect| !effect.is_in_family && !root.impact.contains(&effect.title))
-        .map(|effect| effect.title.as_str())
+        .filter(|effect| !effect.is_in_family)
+        .map(|effect| effect.title.to_string())
+        .filter(|title| !root.impact.contains(title))
         .collect();
     let hosts: BTreeSet<String> = unread
         .iter()
@@ -111,7 +112,7 @@ fn explanation(finding: &Finding, out: &Out) -> Vec<(&'static str, String)> {
     let cause = finding
         .explanation()
         .map(|cause| ("cause", cause))
-        .or(seen.filter(|(_, line)| !finding.title.ends_with(line)));
+        .or(seen.filter(|(_, line)| !finding.title.to_string().ends_with(line)));
     let changes = finding
         .changed
         .iter()

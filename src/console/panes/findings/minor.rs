@@ -47,9 +47,9 @@ impl FindingsSheet<'_> {
                 format!(" some sources on {} cannot be read", and(hosts)),
             )
         } else {
-            let titles: Vec<&str> = group
+            let titles: Vec<String> = group
                 .iter()
-                .map(|(_, finding)| finding.title.as_str())
+                .map(|(_, finding)| finding.title.to_string())
                 .collect();
             (
                 Glyph::Info,

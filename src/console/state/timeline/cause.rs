@@ -3,10 +3,10 @@
 
 use super::{Changes, Event, RunNote, TimelineEntry, VipMove};
 use rmqtop_diagnosis::FindingChange;
-use rmqtop_diagnosis::{Finding, Rule, Trait};
+use rmqtop_diagnosis::{Finding, Rule, Trait, VipDeparture};
 use rmqtop_model::Change;
 use rmqtop_model::ChangeKind;
-use rmqtop_model::{Daemon, HostName, Model, Moment, NodeState, ServerStatus, Subject, UnitState};
+use rmqtop_model::{Model, Moment, NodeState, ServerStatus, Subject};
 use rmqtop_runbooks::RunOutcome;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,59 +18,14 @@ const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 /// news, and no better cause.
 const CORRECTED_WITHIN: Duration = Duration::from_secs(3);
 
-impl VipMove<'_> {
-    /// The host that gave the address up.
-    fn left(&self) -> Option<&HostName> {
-        self.from.iter().find(|host| !self.to.contains(host))
-    }
-
-    /// The fault of the old holder's HAProxy, if a check of its keepalived can have reacted to it.
-    fn haproxy_fault(&self, model: &Model, now: Moment) -> Option<String> {
-        let from = self.left()?;
-        let logged = model.logged(from, self.address, now)?;
-        let mut checks = model.instance(from, self.address, now)?.checks.iter();
-        let may_have_failed = checks.any(|check| logged.passes(check) != Some(true));
-        let has_haproxy = model.inventory.host(from)?.balancer.is_some();
-        let is_down = has_haproxy && model.haproxy_runs(from, now) == Some(false);
-        let how = match model.service(from, now).and_then(|it| it.haproxy.as_ref()) {
-            Some(UnitState::Failed) => "failed",
-            Some(UnitState::Inactive | UnitState::Deactivating) => "stopped",
-            Some(_) | None => "is down",
-        };
-        (may_have_failed && is_down).then(|| format!("HAProxy {how} on {from}"))
-    }
-
-    /// The check that failed on the old holder, and so lowered its priority.
-    fn failed_check(&self, model: &Model, now: Moment) -> Option<String> {
-        let from = self.left()?;
-        let logged = model.logged(from, self.address, now)?;
-        let mut checks = model.instance(from, self.address, now)?.checks.iter();
-        let failed = checks.find(|check| logged.passes(check) == Some(false))?;
-        Some(format!("the check {} failed on {from}", failed.name))
-    }
-
-    /// Why the address left its holder, judging by the current state of both hosts.
-    fn why(&self, model: &Model, now: Moment) -> Option<String> {
-        let from = self.left()?;
-        let report = model.keepalived(from, now)?;
-        if matches!(report.daemon, Daemon::Inactive | Daemon::Failed) {
-            return Some(format!("keepalived stopped on {from}"));
-        }
-        if let Some(why) = self.haproxy_fault(model, now) {
-            return Some(why);
-        }
-        let instance = model.instance(from, self.address, now)?;
-        if let Some(why) = report.logged(instance).fault(instance) {
-            return Some(format!("{from} is in FAULT{why}"));
-        }
-        if let Some(why) = self.failed_check(model, now) {
-            return Some(why);
-        }
-        let (holders, _) = model.holders.get(&self.address)?;
-        let to = holders.first()?;
-        let (_, old) = model.current_priorities(from, self.address, now)?;
-        let (new, _) = model.current_priorities(to, self.address, now)?;
-        (new > old).then(|| format!("{to} has the higher priority: {new} against {old}"))
+impl<'a> VipMove<'a> {
+    /// `None` if no host gave the address up.
+    fn departure(self) -> Option<VipDeparture<'a>> {
+        let from = self.from.iter().find(|host| !self.to.contains(host))?;
+        Some(VipDeparture {
+            address: self.address,
+            from,
+        })
     }
 }
 
@@ -122,19 +77,20 @@ impl Changes {
         let recent = self.entries.iter_mut().rev();
         let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
         // A slow handover is two moves, with no holder or two in between.
-        let mut left =
-            recent.filter(|entry| entry.vip_move().is_some_and(|seen| seen.left().is_some()));
-        if let Some(entry) = left
-            .next()
-            .filter(|entry| self.explained != Some(entry.number))
-        {
-            let why = entry.vip_move().and_then(|seen| seen.why(model, now));
-            // What made a check fail may show only with a later poll.
-            let check = entry
-                .vip_move()
-                .and_then(|seen| seen.failed_check(model, now));
-            self.explained = (why.is_some() && check.is_none()).then_some(entry.number);
-            entry.cause = why.or(entry.cause.take()).or_else(|| run.map(during));
+        for entry in recent {
+            let Some(departure) = entry.vip_move().and_then(VipMove::departure) else {
+                continue;
+            };
+            if self.explained != Some(entry.number) {
+                let cause = departure.cause(model, now);
+                // What made a check fail may show only with a later poll.
+                if cause.is_some() && departure.failed_check(model, now).is_none() {
+                    self.explained = Some(entry.number);
+                }
+                let cause = cause.map(|fact| fact.to_string());
+                entry.cause = cause.or(entry.cause.take()).or_else(|| run.map(during));
+            }
+            return;
         }
     }
 
@@ -167,7 +123,7 @@ impl Changes {
                 let silences = all.filter(|it| it.rule == Rule::S1 && it.subject == *about);
                 silences
                     .filter_map(|it| root(it, findings))
-                    .map(|it| it.title.clone())
+                    .map(|it| it.title.to_string())
                     .next()
             } else if matches!(
                 **change,
@@ -237,7 +193,7 @@ pub(super) fn of_leaders(change: &ChangeKind, findings: &[Finding]) -> Option<St
         .iter()
         .filter(|it| it.subject == member && !it.expected);
     let away = all.find(|it| matches!(it.rule, Rule::N1 | Rule::N2));
-    away.map(|it| it.title.clone())
+    away.map(|it| it.title.to_string())
 }
 
 /// Whether the finding reports the state after this change. One about a member's disk does not say why it stopped.
@@ -272,7 +228,7 @@ fn has_recovered(change: &ChangeKind) -> bool {
 fn behind(finding: &Finding, all: &[Finding]) -> Option<String> {
     let mut causes = finding.causes.iter();
     let proved = causes.find(|cause| cause.fact().is_some());
-    let root = root(finding, all).map(|root| root.title.clone());
+    let root = root(finding, all).map(|root| root.title.to_string());
     root.or_else(|| proved.map(ToString::to_string))
 }
 

@@ -9,13 +9,13 @@ use rmqtop_runbooks::{Action, Runbook};
 pub struct RunNote {
     /// Its command line.
     pub(super) words: String,
-    runbook: String,
+    runbook: Runbook,
     /// The policy that it sets or clears.
     policy: Option<Shown>,
 }
 
 impl RunNote {
-    pub(crate) fn from_action(action: &Action) -> Self {
+    pub fn from_action(action: &Action) -> Self {
         let policy = if let Action::PolicySet { rule } = action {
             Some(&rule.name)
         } else if let Action::PolicyClear { name, .. } = action {
@@ -25,32 +25,14 @@ impl RunNote {
         };
         Self {
             words: action.brief(),
-            runbook: action.runbook().to_owned(),
+            runbook: Runbook::from(action),
             policy: policy.map(|name| name.0.clone()),
         }
     }
 
-    /// For a caller of the library, who gives only the command line.
-    pub(super) fn from_command_line(words: &str) -> Self {
-        let (runbook, arguments) = words.split_once(' ').unwrap_or((words, ""));
-        let first = match arguments.strip_prefix('\'') {
-            Some(quoted) => quoted.split('\'').next(),
-            None => arguments.split(' ').next(),
-        };
-        let mut note = Self {
-            words: words.to_owned(),
-            runbook: runbook.to_owned(),
-            policy: None,
-        };
-        if note.is_any([Runbook::PolicySet, Runbook::PolicyClear]) {
-            note.policy = first.map(Shown::new);
-        }
-        note
-    }
-
     /// `None` without arguments.
     pub(super) fn name_and_arguments(&self) -> Option<(&str, &str)> {
-        Some((&self.runbook, self.words.get(self.runbook.len() + 1..)?))
+        self.words.split_once(' ')
     }
 
     /// Whether it can have made the change. Few runbooks change a policy.
@@ -59,13 +41,7 @@ impl RunNote {
             return true;
         };
         *kind == PolicyKind::Policy
-            && (self.is_any([Runbook::Bootstrap, Runbook::MirrorMajority])
+            && (matches!(self.runbook, Runbook::Bootstrap | Runbook::MirrorMajority)
                 || self.policy.as_ref() == Some(name))
-    }
-
-    fn is_any(&self, runbooks: [Runbook; 2]) -> bool {
-        runbooks
-            .iter()
-            .any(|runbook| <&str>::from(*runbook) == self.runbook)
     }
 }

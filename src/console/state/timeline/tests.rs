@@ -1,6 +1,7 @@
 //! What the timeline lists, and with which cause.
 
 use super::{Changes, RunNote, TimelineEntry};
+use rmqtop_diagnosis::facts::MemberFact;
 use rmqtop_diagnosis::{Finding, Rule, Severity};
 use rmqtop_model::ChangeKind;
 use rmqtop_model::PolicyKind;
@@ -13,7 +14,14 @@ fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
     let model = Model::new(Inventory::default());
     let mut changes = Changes::default();
     for (millis, severity) in seen {
-        let finding = |severity| Finding::new(Rule::N1, severity, Subject::Clients, "it is down");
+        let finding = |severity| {
+            Finding::new(
+                Rule::N1,
+                severity,
+                Subject::Clients,
+                MemberFact::NoMemberRuns,
+            )
+        };
         let found: Vec<Finding> = severity.map(finding).into_iter().collect();
         let now = Moment::ORIGIN.later(Duration::from_millis(*millis));
         changes.look(&model, &[], &found, None, now);
@@ -27,15 +35,15 @@ fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
 fn timeline_lists_a_findings_start_escalation_and_end() {
     let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
     let slow = [(0, warning), (5000, critical), (10_000, None)];
-    let worse = "now critical, was warning: it is down";
+    let worse = "now critical, was warning: no member runs";
     assert_eq!(
         listed(&slow),
-        ["warning: it is down", worse, "cleared: it is down"]
+        ["warning: no member runs", worse, "cleared: no member runs"]
     );
     let quick = [(0, warning), (5000, critical), (5500, None)];
     assert_eq!(
         listed(&quick),
-        ["warning: it is down", "cleared: it is down"]
+        ["warning: no member runs", "cleared: no member runs"]
     );
     let passing = [(0, warning), (500, None)];
     assert_eq!(listed(&passing), [""; 0]);
@@ -49,7 +57,7 @@ fn a_fault_that_another_rule_takes_over_has_not_cleared() {
             rule,
             Severity::Critical,
             Subject::Clients,
-            "a partition",
+            MemberFact::NoMemberRuns,
         )];
         changes.look(
             &model,
@@ -60,7 +68,7 @@ fn a_fault_that_another_rule_takes_over_has_not_cleared() {
         );
     }
     let words: Vec<String> = changes.entries().map(TimelineEntry::words).collect();
-    assert_eq!(words, ["critical: a partition"; 2]);
+    assert_eq!(words, ["critical: no member runs"; 2]);
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn its_members_are_faults_and_name_the_finding() {
     stage.press("2 ctrl-z");
     assert_eq!(stage.listed().len(), 3);
     shows(&stage.text(80, 24), &[&["rabbit-node3", "✖ partitioned"]]);
-    let title = stage.app.findings[0].title.clone();
+    let title = stage.app.findings[0].title.to_string();
     assert!(title.contains("partition"), "{title}");
     stage.press("enter");
     shows(&stage.text(200, 50), &[&["Findings"], &[&title]]);

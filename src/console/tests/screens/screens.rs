@@ -119,7 +119,7 @@ fn overview_shows_where_the_client_path_is_broken() {
         &["✖", "rabbit-node1 and rabbit-node2"],
     ];
     let unseen: &[&[&str]] = &[
-        &["nodes 0/3?", "LBs 0/2?", "VIP ?", "no data"],
+        &["nodes ?/3", "LBs ?/2", "VIP ?", "no data"],
         &["– client"],
         &["VIP 192.168.0.200:5671", "╌╌?"],
         &["HAProxy rabbit-node1", "?"],
@@ -392,7 +392,7 @@ fn stale_data_is_not_shown_as_current() {
     stage.update(Msg::Ticked);
     let text = stage.text(120, 40);
     assert!(text.contains("last answer 1m 2s ago"), "{text}");
-    assert!(text.contains("nodes 0/3?"), "{text}");
+    assert!(text.contains("nodes ?/3"), "{text}");
     let ok = stage.theme.style(Role::Ok).fg;
     let buf = stage.draw(120, 40);
     assert!(buf.content.iter().all(|cell| Some(cell.fg) != ok));

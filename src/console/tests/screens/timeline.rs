@@ -3,9 +3,11 @@
 use crate::policies::article;
 use crate::queues;
 use crate::screens::{app_stopped, healthy, held_twice, nobody_holds};
-use rmqtop_console::{Changes, Event, Msg};
-use rmqtop_model::{Check, Daemon, FailureKind, Payload, SourceKind, Subject, UnitState};
-use rmqtop_runbooks::{RunOutcome, Writer};
+use rmqtop_console::{Changes, Event, Msg, RunNote};
+use rmqtop_model::{
+    Check, Daemon, FailureKind, Payload, PolicyName, SourceKind, Subject, UnitState, VhostName,
+};
+use rmqtop_runbooks::{Action, RunOutcome, Writer};
 use rmqtop_testkit::cluster::Cluster;
 use rmqtop_testkit::plans::{kept, run_events};
 use rmqtop_testkit::scene::{Scene, Vip, addresses, keepalived, services};
@@ -241,7 +243,7 @@ fn a_state_gets_the_cause_that_is_found_just_after_it() {
     let mut stopped = healthy();
     stopped.service_stopped(2);
     stage.passes(Duration::from_secs(2)).shows(&stopped);
-    let known = Some(stage.app.findings[0].title.clone());
+    let known = Some(stage.app.findings[0].title.to_string());
     assert_ne!(known, guess);
     assert_eq!(cause(&stage), known);
     stage.passes(Duration::from_secs(2)).shows(&app_stopped());
@@ -360,15 +362,15 @@ fn a_changed_policy_names_the_run_that_changed_it() {
         let mut stage = Stage::on(&cluster);
         stage.passes(Duration::from_secs(1));
         let run = run_events(1).remove(0).run;
-        let end = Event::Run {
-            run: run.clone(),
-            action: format!("policy-clear {policy} --vhost {}", "long".repeat(30)),
-            outcome: Some(RunOutcome::Done),
+        let action = Action::PolicyClear {
+            vhost: VhostName::new(&"long".repeat(30)),
+            name: PolicyName(policy.into()),
         };
+        let note = RunNote::from_action(&action);
         stage
             .app
             .changes
-            .add(end, Subject::Run(run), None, stage.now);
+            .add_run(&run, note, Some(RunOutcome::Done), stage.now);
         cluster
             .passes(Duration::from_secs(seconds))
             .sees(0, Payload::Policies(Vec::new()));
@@ -479,4 +481,14 @@ fn the_details_of_a_queue_list_its_own_changes() {
         other.contains("paid") && !other.contains("Recent changes"),
         "{other}"
     );
+}
+
+#[test]
+fn the_cursor_stays_on_the_latest_entry() {
+    let mut stage = after(&[app_stopped()]);
+    stage.press("1");
+    stage.passes(Duration::from_secs(30)).shows(&nobody_holds());
+    stage.press("0");
+    assert!(stage.app.changes.entries().count() > 1);
+    assert_eq!(stage.app.state_of("timeline").selected(), 0);
 }

@@ -3,7 +3,7 @@
 
 use super::{access, names};
 use crate::causes::cause::{Cause, NextStep};
-use crate::causes::fact::Fact;
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::remedies::remedy::Remedy;
 use rmqtop_model::text::words::and;
@@ -68,7 +68,7 @@ fn obstacle(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<(Cause, S
             && matches!(report.finds(&it.name, &[]), Found::Nowhere)
     };
     if running.iter().all(is_unknown) {
-        let cause = Cause::from(Fact::NamesUnknown {
+        let cause = Cause::from(MemberFact::NamesUnknown {
             host: host.clone(),
             names: peers,
         });
@@ -89,7 +89,7 @@ fn obstacle(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<(Cause, S
         return names::blame(&stale, host);
     }
     running.iter().all(is_barred).then(|| {
-        let cause = Cause::from(Fact::PeersUnreachable {
+        let cause = Cause::from(MemberFact::PeersUnreachable {
             host: host.clone(),
             peers,
         });

@@ -2,7 +2,7 @@
 //! their hosts files. `cut_off` and partitions name these before they blame a firewall.
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::causes::fact::Fact;
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use rmqtop_model::text::words::and;
@@ -87,7 +87,7 @@ pub(super) fn blame(all: &[StaleName<'_>], first: &HostName) -> Option<(Cause, S
     let names = own
         .iter()
         .map(|stale| (stale.node.host_part().to_owned(), stale.found, stale.right));
-    let cause = Cause::from(Fact::NamesStale {
+    let cause = Cause::from(MemberFact::NamesStale {
         host: first.clone(),
         names: names.collect(),
     });

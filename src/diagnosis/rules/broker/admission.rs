@@ -7,9 +7,10 @@ pub(crate) mod out_of_descriptors;
 pub(crate) mod unread;
 
 use super::vhost;
+use crate::facts::ResourceFact;
 use crate::findings::finding::{Finding, Root};
 use crate::rules::{Rule, certificate};
-use rmqtop_model::{IntoTree, KnownServer, Model, Moment, NodeName, Rmqtop, Subject};
+use rmqtop_model::{IntoTree, KnownServer, Model, Moment, NodeName, Subject};
 use rmqtop_runbooks::{Runbook, Suggestion};
 use std::collections::BTreeSet;
 
@@ -75,17 +76,16 @@ pub(crate) fn remedied(
         return repair(finding);
     }
     if !can_set_servers(model) {
-        let by_hand = used.iter().map(|KnownServer { on, backend, server }| {
-            format!(
-                "until it is repaired: `set server {}/{} state drain` on the runtime socket of {on}",
-                backend.name, server.name
-            )
+        let by_hand = used.iter().map(|known| ResourceFact::ServerToDrainByHand {
+            on: known.on.clone(),
+            backend: known.backend.name.clone(),
+            server: known.server.name.clone(),
         });
         return repair(finding.evidence(by_hand));
     }
-
+    let aim = model.aim.clone();
     finding
-        .evidence([format!("first take its server out, so that clients reach the other members; {} then names the repair", model.aim.quoted(Rmqtop::Check))])
+        .evidence([ResourceFact::ServerToDrain { aim }])
         .answered_by(set_servers(&used, "drain"))
 }
 

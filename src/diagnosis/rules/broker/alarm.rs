@@ -5,12 +5,11 @@ mod filling;
 mod onset;
 
 use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::facts::ResourceFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::format::bytes;
-use rmqtop_model::text::words::{count, some};
+use rmqtop_model::text::words::count;
 use rmqtop_model::{
     Alarm, AlarmLimit, AlarmResource, Feature, Model, Moment, NodeStats, Ordered, QueueRow,
     QueueType, SourceKind, Subject,
@@ -50,15 +49,18 @@ const ODD: u64 = 8;
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let found = |alarm: &Alarm| {
         let Alarm { node, resource } = alarm;
-        let effect = match resource {
-            AlarmResource::Memory | AlarmResource::Disk => ": publishers are blocked on every node",
-            // `rabbit_alarm` (up to 3.x): the node accepts no new connections during the alarm.
-            AlarmResource::Other(word) if word.raw().contains("file") => {
-                ": it accepts no new connections"
-            }
-            AlarmResource::Other(_) => "",
+        let is_checked = model
+            .checked_alarms(now)
+            .is_some_and(|all| all.contains(alarm));
+        let source = if is_checked {
+            SourceKind::Alarms
+        } else {
+            SourceKind::Management
         };
-        let title = format!("{resource} alarm on {node}{effect}");
+        let title = ResourceFact::AlarmRaised {
+            alarm: alarm.clone(),
+            source,
+        };
         let mut finding = Finding::new(
             Rule::D10,
             Severity::Critical,
@@ -198,16 +200,17 @@ fn aborted(model: &Model, alarm: &Root, now: Moment) -> Vec<Finding> {
         .iter()
         .filter_map(|(host, before)| {
             let since = model.aborted(host, now)?.checked_sub(*before)?;
-            let connections = count(since, "connection");
-            let title =
-                format!("{connections} through HAProxy on {host} broke since the alarm began");
+            let title = ResourceFact::BrokenConnections {
+                host: host.clone(),
+                connections: since,
+            };
             let finding = Finding::new(
                 Rule::D11,
                 Severity::Warning,
                 Subject::Balancer(host.clone()),
                 title,
             );
-            let probes = "HAProxy also counts probes that connect and leave".to_owned();
+            let probes = ResourceFact::ProbesCounted;
             // Without SSH we probe the VIP ourselves.
             let is_probed = model.balancer(host, now)?.vips_open.is_some();
             (since > 0 && !is_probed).then(|| finding.evidence([probes]).follows(alarm.clone()))
@@ -230,7 +233,7 @@ fn blocked(model: &Model, now: Moment) -> Option<String> {
 }
 
 /// A limit that is far from those of the other members.
-fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Fact> {
+fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<ResourceFact> {
     let nodes = model.nodes(now);
     let limits = |is_own: bool| {
         let nodes = nodes
@@ -254,7 +257,7 @@ fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Fact> {
         }
         AlarmResource::Other(_) => return None,
     };
-    Some(Fact::OddLimit {
+    Some(ResourceFact::OddLimit {
         resource: alarm.resource.clone(),
         own,
         others,
@@ -262,19 +265,17 @@ fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Fact> {
 }
 
 /// The usage and limit behind the alarm; `None` if they are missing or predate the alarm.
-fn figures(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
+fn figures(model: &Model, alarm: &Alarm, now: Moment) -> Option<ResourceFact> {
     let stats = model.node(&alarm.node, now).stats?;
     match alarm.resource {
         AlarmResource::Memory => {
             let figures = stats.memory_used.zip(stats.memory_limit);
             let (used, limit) = figures.filter(|(used, limit)| used > limit)?;
-            let (used, limit) = (bytes(used), bytes(limit));
-            Some(format!("memory used {used}, watermark {limit}"))
+            Some(ResourceFact::MemoryAboveWatermark { used, limit })
         }
         AlarmResource::Disk => {
             let (free, limit) = disk_shortage(stats)?;
-            let (free, limit) = (bytes(free), bytes(limit));
-            Some(format!("disk free {free}, limit {limit}"))
+            Some(ResourceFact::DiskBelowLimit { free, limit })
         }
         AlarmResource::Other(_) => None,
     }
@@ -316,12 +317,9 @@ fn pinned_segments(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
     };
     let mut holding: Vec<&QueueRow> = rows.filter(holds).collect();
     holding.order_by_key(|row| std::cmp::Reverse(row.figures().deliveries));
-    let sign = format!(
-        "messages are unacknowledged in {}",
-        some(holding.iter().map(|row| &row.name))
-    );
+    let queues = holding.iter().map(|row| row.name.clone()).collect();
     (!holding.is_empty()).then(|| {
-        Cause::unexplained(sign).then(
+        Cause::unexplained(ResourceFact::Unacknowledged { queues }).then(
             "if the folder `quorum` in its data directory is large, close their consumers: a \
              quorum queue keeps its log from its oldest message on",
         )

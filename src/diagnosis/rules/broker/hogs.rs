@@ -1,29 +1,22 @@
 //! Names the application or queue that holds a member's memory or causes its work, with a remedy aimed at it. Used by the
 //! findings about memory and slow members.
 
-use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Cause, WithStep};
+use crate::facts::ResourceFact;
+use crate::facts::resources::{HeldMemory, Hog};
 use crate::remedies::next::on_cluster;
-use rmqtop_model::text::words::count;
 use rmqtop_model::{Figure, Model, Moment, NodeName, SourceKind, UsageRow};
 use rmqtop_runbooks::{Advice, Runbook, advice};
 
 /// With less of a member's work, in percent, it is one of many.
 const LION_SHARE: f64 = 35.0;
 
-fn who(row: &UsageRow) -> String {
-    match &row.scope {
-        Some(user) if row.is_application() => format!("{} (user {user})", row.name),
-        Some(vhost) => format!("the queue {} (vhost {vhost})", row.name),
-        None => format!("the {}", row.name),
-    }
-}
-
-fn doing(row: &UsageRow) -> String {
-    if row.doing.is_empty() {
-        String::new()
-    } else {
-        format!(": {}", row.doing)
+fn who(row: &UsageRow) -> Hog {
+    let name = row.name.clone();
+    match row.scope.clone() {
+        Some(user) if row.is_application() => Hog::Application { name, user },
+        Some(vhost) => Hog::Queue { name, vhost },
+        None => Hog::Other { name },
     }
 }
 
@@ -42,12 +35,12 @@ pub(super) fn largest<'a>(
 pub(super) fn holding(model: &Model, row: &UsageRow) -> Cause {
     let memory = row.memory.unwrap_or(0);
     let is_least = row.may_hold_more && row.figures.count(Figure::Uncommitted) == 0;
-    let holds = |detail: String| Fact::HoldsMemory {
+    let held = HeldMemory {
         holder: who(row),
         size: memory,
         is_least,
-        detail,
     };
+    let doing = row.doing.clone();
     let close = match row.largest.as_ref().filter(|(own, _)| *own >= memory / 2) {
         Some((_, connection)) => {
             on_cluster(model, Runbook::ConnectionClose.command().word(connection)).into()
@@ -55,23 +48,19 @@ pub(super) fn holding(model: &Model, row: &UsageRow) -> Cause {
         None => Advice::from("restarting it"),
     };
     match row.figures.count(Figure::Uncommitted) {
-        _ if !row.is_application() => holds(doing(row))
+        _ if !row.is_application() => ResourceFact::HoldsMemory { held, doing }
             .then("get its messages consumed, or stop the application that fills or declares it"),
         0 if row.figures.count(Figure::Queues) > 0 => {
-            holds(format!(", with its queues{}", doing(row))).then(
+            ResourceFact::HoldsMemoryWithQueues { held, doing }.then(
                 "restart it, and make it acknowledge its messages and delete the queues that it no \
                  longer needs",
             )
         }
-        0 => holds(doing(row)).then(advice!(
+        0 => ResourceFact::HoldsMemory { held, doing }.then(advice!(
             "{} frees that; then make it close what it opens, and read what it subscribes to",
             close
         )),
-        open => holds(format!(
-            ": {} in an open transaction",
-            count(open, "message")
-        ))
-        .then(advice!(
+        messages => ResourceFact::HoldsMemoryInTransaction { held, messages }.then(advice!(
             "{} frees that, and discards those messages; then make it commit sooner",
             close
         )),
@@ -92,18 +81,13 @@ pub(super) fn busiest(model: &Model, node: &NodeName, now: Moment) -> Option<Cau
         || "slow that traffic down, or add CPUs".to_owned(),
         |pattern| pattern.habit.remedy().to_owned(),
     );
-    let whole = if member.work.is_some() {
-        "work"
-    } else {
-        "clients' and queues' work"
-    };
     Some(
-        Fact::CausesWork {
+        ResourceFact::CausesWork {
             holder: who(row),
             percent: row.share?,
-            of: whole,
+            is_of_all_work: member.work.is_some(),
             node: node.clone(),
-            detail: doing(row),
+            doing: row.doing.clone(),
         }
         .then(format!("{step}; do not restart the broker")),
     )

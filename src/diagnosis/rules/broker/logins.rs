@@ -1,10 +1,9 @@
 //! Owns S10 as the counters show it: the brokers refuse many logins. Their logs say more, where they can be read.
 
+use crate::facts::ResourceFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{DenialReason, Model, Moment, ReadLog, Refusals};
 use std::time::Duration;
 
@@ -35,10 +34,10 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         };
         all += refused.values().sum::<u64>();
         since = if from < since { from } else { since };
-        let each = refused
-            .iter()
-            .map(|(protocol, count)| format!("{count} over {protocol}"));
-        lines.push(format!("{host}: {}", and(each)));
+        lines.push(ResourceFact::RefusedByProtocol {
+            host: host.clone(),
+            refused,
+        });
     }
     let is_many = all >= MANY || (all >= 2 && now.since(since) <= GLANCE);
     // The log knows better whether they go on.
@@ -55,10 +54,10 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     if !is_many || !model.refusals.values().any(Refusals::is_rising) || is_logged() {
         return Vec::new();
     }
-    let title = format!(
-        "the brokers refused {all} logins in the last {}",
-        age(now.since(since))
-    );
+    let title = ResourceFact::RefusedLogins {
+        logins: all,
+        within: now.since(since),
+    };
     let next = "search the brokers' logs for `invalid credentials`, which names the user and the \
                 address, and correct that client's login";
     let finding = Finding::new(Rule::S10, Severity::Warning, model.subject(), title);

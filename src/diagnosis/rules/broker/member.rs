@@ -8,12 +8,11 @@ mod remedy;
 mod waits;
 mod words;
 
-use crate::causes::fact::Fact;
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
     MetadataStore, Model, Moment, NodeState, NodeView, QueueRow, QueueType, SourceKind,
 };
@@ -129,14 +128,13 @@ fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
 
 /// N10.
 fn blank(model: &Model, node: &NodeView<'_>, now: Moment) -> Finding {
-    let title = format!(
-        "{} came back blank, and runs as a cluster of its own",
-        node.name
-    );
-    let used = &node.known.served_by;
+    let title = MemberFact::Blank {
+        node: node.name.clone(),
+    };
+    let balancers = node.known.served_by.clone();
     let finding = Finding::new(Rule::N10, Severity::Critical, node.subject(), title)
-        .evidence(["the other members list it, but it lists only itself".to_owned()])
-        .evidence((!used.is_empty()).then(|| format!("it gets clients from {}", and(used))));
+        .evidence([MemberFact::ListsOnlyItself])
+        .evidence((!balancers.is_empty()).then_some(MemberFact::GetsClients { balancers }));
     words::answered(
         model,
         node,
@@ -149,7 +147,9 @@ fn blank(model: &Model, node: &NodeView<'_>, now: Moment) -> Finding {
 /// Maintenance is intended, but it still costs redundancy and is easily forgotten.
 fn maintenance(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     (node.draining == Some(true)).then(|| {
-        let title = format!("{} is drained: it accepts no clients", node.name);
+        let title = MemberFact::InMaintenance {
+            node: node.name.clone(),
+        };
         let finding = Finding::new(Rule::N2, Severity::Warning, node.subject(), title)
             .evidence(left_behind(model, node));
         words::answered(
@@ -163,32 +163,31 @@ fn maintenance(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Findin
 }
 
 /// The classic queues that stay on it: only replicated queues can move their leaders.
-fn left_behind(model: &Model, node: &NodeView<'_>) -> Option<String> {
+fn left_behind(model: &Model, node: &NodeView<'_>) -> Option<MemberFact> {
     let page = model.queues.last()?;
     let stays = page.rows.iter().filter(|row| {
         let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
         !is_raft && row.leader.as_ref() == Some(&node.name)
     });
-    let count = stays.count();
-    (count > 0).then(|| format!("classic queues that stay on it: {count}"))
+    let queues = stays.count();
+    (queues > 0).then_some(MemberFact::ClassicQueuesStay { queues })
 }
 
 /// N4: the node is declared and running, but the members do not list it. Clients sent there see a
 /// different broker.
 fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
-    let name = &node.name;
+    let name = node.name.clone();
     let own = model.broker(&node.host?.name, now);
     // A node that was never a member and one that left look the same.
     let believes = own.is_some_and(|report| report.nodes.len() > 1);
     let used = &node.known.served_by;
     let (severity, title) = if used.is_empty() {
-        let title = format!("{name} runs, but is not a member of the cluster");
-        (Severity::Warning, title)
+        (Severity::Warning, MemberFact::Stranger { node: name })
     } else {
-        let title = format!(
-            "{name} is not a member of the cluster, but gets clients from {}",
-            and(used)
-        );
+        let title = MemberFact::StrangerInUse {
+            node: name,
+            balancers: used.clone(),
+        };
         (Severity::Critical, title)
     };
     let runbook = if believes {
@@ -198,8 +197,8 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
     };
 
     let finding = Finding::new(Rule::N4, severity, node.subject(), title)
-        .evidence(["the other members do not list it".to_owned()])
-        .causes(believes.then_some(Fact::Forgotten));
+        .evidence([MemberFact::NotInMemberLists])
+        .causes(believes.then_some(MemberFact::Forgotten));
     Some(words::answered(
         model,
         node,
@@ -209,19 +208,15 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
     ))
 }
 
-fn majority_title(away: &[&NodeView<'_>], all: usize) -> String {
+fn majority_title(away: &[&NodeView<'_>], all: usize) -> MemberFact {
     // A member that is hung or out of reach may well be running.
     let may_run =
         |node: &&NodeView<'_>| matches!(node.state, NodeState::Hung | NodeState::Unreachable);
-    let [none, one, many] = if away.iter().any(may_run) {
-        ["answers", "does not answer", "do not answer"]
+    let count = away.len();
+    if away.iter().any(may_run) {
+        MemberFact::MajoritySilent { away: count, all }
     } else {
-        ["is running", "is not running", "are not running"]
-    };
-    match away.len() {
-        count if count == all => format!("none of the {all} members {none}"),
-        1 => format!("1 of {all} members {one}: no majority"),
-        count => format!("{count} of {all} members {many}: no majority"),
+        MemberFact::MajorityStopped { away: count, all }
     }
 }
 
@@ -246,9 +241,10 @@ fn majority(
         return None;
     }
     let title = majority_title(&away, all);
-    let lines = away
-        .iter()
-        .map(|node| format!("{} is {}", node.name, node.state.words()));
+    let lines = away.iter().map(|node| MemberFact::MemberAway {
+        node: node.name.clone(),
+        state: node.state,
+    });
     let is_khepri = outage::store(model, now) == Some(MetadataStore::Khepri);
     let has_quorum = model.queues.last().is_some_and(|page| {
         let is_quorum = |row: &QueueRow| {
@@ -256,15 +252,9 @@ fn majority(
         };
         page.rows.iter().any(is_quorum)
     });
-    let loses = [
-        is_khepri.then_some(
-            "the metadata store Khepri needs a majority: nothing can be declared, and a starting \
-             member waits for one",
-        ),
-        has_quorum.then_some("quorum queues and streams need a majority of their replicas"),
-    ];
     let finding = Finding::new(Rule::N5, Severity::Critical, model.subject(), title)
         .evidence(lines)
-        .evidence(loses.into_iter().flatten().map(str::to_owned));
+        .evidence(is_khepri.then_some(MemberFact::KhepriNeedsMajority))
+        .evidence(has_quorum.then_some(MemberFact::ReplicasNeedMajority));
     Some(outage::advise(model, finding, (&away, all), found, now))
 }

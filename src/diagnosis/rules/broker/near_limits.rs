@@ -3,10 +3,11 @@
 
 use super::rising_memory;
 use crate::causes::cause::{Cause, NextStep};
+use crate::facts::ResourceFact;
+use crate::facts::resources::VmLimit;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check, holder};
-use rmqtop_model::text::format::{age, bytes};
 use rmqtop_model::{Model, Moment, NodeState, NodeView, SampleSeries, SourceKind, Supply};
 use rmqtop_runbooks::advice;
 use std::time::Duration;
@@ -75,30 +76,25 @@ fn runs_out(model: &Model, view: &NodeView<'_>, supply: Supply, now: Moment) -> 
         (sampled.and_then(|it| decline(it, 1)), SOON),
         (sampled.and_then(|it| decline(it, 6)), DAY),
     ];
-    let rate = rates
+    let per_minute = rates
         .into_iter()
         .find_map(|(rate, ahead)| rate.filter(|it| *it > 0 && left.div_ceil(*it) <= ahead))?;
-    let minutes = left.div_ceil(rate);
-    let (what, figures, impact, next) = match supply {
+    let within = Duration::from_secs(left.div_ceil(per_minute) * 60);
+    let node = node.clone();
+    let (title, figures, impact, next) = match supply {
         Supply::Disk => (
-            "reach its disk limit",
-            format!(
-                "{} left above the limit, {} less every minute",
-                bytes(left),
-                bytes(rate)
-            ),
+            ResourceFact::DiskRunsOut { node, within },
+            ResourceFact::DiskDecline { left, per_minute },
             "publishers will then be blocked on every node",
             "look for growing queues, and at the logs on its disk",
         ),
         Supply::Descriptors => (
-            "run out of file descriptors",
-            format!("{left} left, {rate} fewer every minute"),
+            ResourceFact::DescriptorsRunOut { node, within },
+            ResourceFact::DescriptorDecline { left, per_minute },
             "it will then accept no new clients",
             "look for a client that opens connections and never closes them",
         ),
     };
-    let time = age(Duration::from_secs(minutes * 60));
-    let title = format!("at this rate {node} will {what} in about {time}");
     let mut finding = Finding::new(Rule::N8, Severity::Warning, view.subject(), title);
     finding.impact.push(impact.to_owned());
     Some(finding.evidence([figures]).causes([Cause::not_known(next)]))
@@ -126,38 +122,40 @@ fn near(model: &Model, view: &NodeView<'_>, now: Moment) -> Vec<Finding> {
     let limits = [
         (
             stats.fd_used.zip(stats.fd_total),
-            "file descriptors",
-            "it accepts no clients",
+            VmLimit::Descriptors,
             raise,
         ),
         (
             stats.proc_used.zip(stats.proc_total),
-            "Erlang processes",
-            "new connections and channels fail",
+            VmLimit::Processes,
             NextStep::from(
                 "raise `+P` in RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, then restart the node",
             ),
         ),
     ];
-    let found = limits
-        .into_iter()
-        .filter_map(|(figures, things, then, next)| {
-            let (used, total) = figures.filter(|(_, total)| *total > 0)?;
-            let share = used.saturating_mul(100) / total;
-            let severity = match share {
-                FULL.. => Severity::Critical,
-                NEAR.. => Severity::Warning,
-                _ => return None,
-            };
-            let node = &view.name;
-            let title = format!("{node} uses {share} % of its {things}; at the limit {then}");
-            let clients = model.connections_of(node, now);
-            let finding = Finding::new(Rule::N7, severity, view.subject(), title);
-            let finding = finding.evidence([format!("{used} of {total} {things}")]);
-            let finding =
-                finding.evidence(clients.map(|count| format!("client connections: {count}")));
-            Some(with_holder(finding, model, view, total, now).causes([next]))
-        });
+    let found = limits.into_iter().filter_map(|(figures, things, next)| {
+        let (used, total) = figures.filter(|(_, total)| *total > 0)?;
+        let percent = used.saturating_mul(100) / total;
+        let severity = match percent {
+            FULL.. => Severity::Critical,
+            NEAR.. => Severity::Warning,
+            _ => return None,
+        };
+        let clients = model.connections_of(&view.name, now);
+        let title = ResourceFact::NearLimit {
+            node: view.name.clone(),
+            percent,
+            things,
+        };
+        let finding = Finding::new(Rule::N7, severity, view.subject(), title)
+            .evidence([ResourceFact::LimitUse {
+                used,
+                total,
+                things,
+            }])
+            .evidence(clients.map(|connections| ResourceFact::ClientConnections { connections }));
+        Some(with_holder(finding, model, view, total, now).causes([next]))
+    });
     found.collect()
 }
 
@@ -194,7 +192,7 @@ fn with_holder(
         .filter(|holder| is_large(holder.connections.len()))
         .and_then(|holder| holder.capping(model, limit));
     finding
-        .evidence(holder.map(|holder| holder.to_string()))
+        .evidence(holder.map(|holder| holder.fact()))
         .causes(capping)
 }
 

@@ -3,11 +3,11 @@
 //! other.
 
 use crate::causes::cause::NextStep;
-use crate::causes::fact::Fact;
+use crate::facts::MemberFact;
+use crate::facts::members::Sides;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::and;
 use rmqtop_model::{IntoTree, Model, Moment, NodeName, SourceKind, Subject};
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeSet;
@@ -41,9 +41,6 @@ pub(crate) const CHECK: Check = define_check! {
     }
 };
 
-/// How the title of a partition begins.
-const PARTITION: &str = "network partition";
-
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut pairs = model.denials(now);
     if let Some(reported) = reported(model, now) {
@@ -55,16 +52,18 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .map(|(it, _)| it)
             .into_set();
         pairs.retain(|(one, other)| !met.contains(one) || !met.contains(other));
-        let is_other =
-            !pairs.is_empty() && sides(model, &pairs) != sides(model, &model.partitions(now));
+        let sides_now = sides(model, &pairs);
+        let is_other = !pairs.is_empty() && sides_now != sides(model, &model.partitions(now));
         // With the same beginning, both would look like one finding twice.
-        let apart = is_other.then(|| apart("still apart", model, &pairs, now));
+        let title = MemberFact::StillApart { sides: sides_now };
+        let apart = is_other.then(|| apart(title, model, &pairs, now));
         return std::iter::once(reported).chain(apart).collect();
     }
     if pairs.is_empty() {
         doubts(model, now)
     } else {
-        vec![apart(PARTITION, model, &pairs, now)]
+        let sides = sides(model, &pairs);
+        vec![apart(MemberFact::Partition { sides }, model, &pairs, now)]
     }
 }
 
@@ -98,16 +97,21 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
         one < other || !pairs.contains(&(other.clone(), one.clone()))
     };
     let lines = pairs.iter().filter(is_first);
-    let lines = lines.map(|(one, other)| format!("{one} reports that it was cut off from {other}"));
+    let lines = lines.map(|(one, other)| MemberFact::WasCutOff {
+        node: one.clone(),
+        from: other.clone(),
+    });
     // While only one side has noticed, the reports hide that it is the smaller one.
     let denials = model.denials(now);
     let trust = model.best_side(now).filter(|trust| {
         let against = denials.iter().filter(|(_, denied)| denied == trust);
         against.count() * 2 <= model.members().len()
     });
-    let finding = found(Rule::N3, Severity::Critical, PARTITION, model, &pairs)
+    let sides = sides(model, &pairs);
+    let title = MemberFact::Partition { sides };
+    let finding = Finding::new(Rule::N3, Severity::Critical, model.subject(), title)
         .evidence(lines)
-        .causes([Fact::PartitionReported]);
+        .causes([MemberFact::PartitionReported]);
     Some(match trust {
         Some(trust) => {
             finding.answered_by(Runbook::RecoverPartition.command().option("trust", trust))
@@ -116,66 +120,54 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
     })
 }
 
+/// `title` is for a disagreement that lasts.
 fn apart(
-    what: &str,
+    title: MemberFact,
     model: &Model,
     pairs: &BTreeSet<(NodeName, NodeName)>,
     now: Moment,
 ) -> Finding {
-    let lasting = pairs.iter().any(|(_, name)| model.is_settled(name, now));
-    let severity = if lasting {
-        Severity::Critical
-    } else {
-        Severity::Warning
-    };
-    let lines = pairs.iter().map(|(by, name)| {
-        format!("{by} reports that {name} is not running; {name} itself reports running")
+    let lines = pairs.iter().map(|(by, node)| MemberFact::Denied {
+        by: by.clone(),
+        node: node.clone(),
     });
     let since = pairs
         .iter()
         .filter_map(|(_, name)| Some(model.disagreements.get(name)?.since))
         .min();
-    let age = since.map_or(0, |since| now.since(since).as_secs());
-    let mut finding = found(Rule::D16, severity, what, model, pairs);
-    if !lasting {
-        let doubters = pairs.iter().map(|(by, _)| by).into_set();
-        let doubted = pairs.iter().map(|(_, name)| name).into_set();
-        if doubters.is_disjoint(&doubted) {
-            let does = if doubters.len() == 1 { "does" } else { "do" };
-            let runs = if doubted.len() == 1 { "runs" } else { "run" };
-            finding.title = format!(
-                "{} {does} not see {}, which {runs}",
-                and(doubters),
-                and(doubted)
-            );
-        } else {
-            finding.title = format!("the members do not see each other: {}", sides(model, pairs));
+    let seconds = since.map_or(0, |since| now.since(since).as_secs());
+    let finding = if pairs.iter().any(|(_, name)| model.is_settled(name, now)) {
+        Finding::new(Rule::D16, Severity::Critical, model.subject(), title)
+    } else {
+        let title = doubt(model, pairs);
+        Finding::new(Rule::D16, Severity::Warning, model.subject(), title).step(NextStep::Wait(
+            "wait a moment: members disagree while one starts or stops, and go on disagreeing if \
+             the network is cut"
+                .into(),
+        ))
+    };
+    finding
+        .evidence(lines)
+        .evidence((seconds > 0).then_some(MemberFact::DisagreementAge { seconds }))
+}
+
+/// A disagreement that may still pass.
+fn doubt(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> MemberFact {
+    let doubters = pairs.iter().map(|(by, _)| by).into_set();
+    let doubted = pairs.iter().map(|(_, name)| name).into_set();
+    if doubters.is_disjoint(&doubted) {
+        MemberFact::OneSidedDoubt {
+            doubters: doubters.into_iter().cloned().collect(),
+            doubted: doubted.into_iter().cloned().collect(),
+        }
+    } else {
+        MemberFact::MutualDoubt {
+            sides: sides(model, pairs),
         }
     }
-    let finding = finding
-        .evidence(lines)
-        .evidence((age > 0).then(|| format!("for {age} s")));
-    if lasting {
-        finding
-    } else {
-        finding.step(NextStep::Wait("wait a moment: members disagree while one starts or stops, and go on disagreeing if the network is cut".into()))
-    }
 }
 
-fn found(
-    rule: Rule,
-    severity: Severity,
-    what: &str,
-    model: &Model,
-    pairs: &BTreeSet<(NodeName, NodeName)>,
-) -> Finding {
-    let title = format!("{what}: {}", sides(model, pairs));
-    Finding::new(rule, severity, model.subject(), title)
-}
-
-/// `a and b on one side, c on the other`; if there are no clear sides, the members that do not see
-/// each other.
-fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
+fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> Sides {
     let torn: BTreeSet<&NodeName> = pairs.iter().flat_map(|(a, b)| [a, b]).into_set();
     let meets = |a: &NodeName, b: &NodeName| {
         let apart = |x: &NodeName, y: &NodeName| pairs.contains(&(x.clone(), y.clone()));
@@ -196,18 +188,13 @@ fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
         let mut links = others.flat_map(|other| side.iter().map(move |one| (one, other)));
         links.any(|(one, other)| meets(one, other))
     });
-    match sides.as_slice() {
-        _ if crossed => {
-            let cut: BTreeSet<(&NodeName, &NodeName)> = pairs
-                .iter()
-                .map(|(a, b)| if a < b { (a, b) } else { (b, a) })
-                .into_set();
-            let cut = cut.iter().map(|(a, b)| format!("{a} and {b}"));
-            format!("{} do not see each other", and(cut))
-        }
-        [one, other] => format!("{} on one side, {} on the other", and(one), and(other)),
-        many => many.iter().map(and).collect::<Vec<_>>().join(" | "),
+    if !crossed {
+        return Sides::Clear(sides);
     }
+    let cut = pairs
+        .iter()
+        .map(|(a, b)| (a.min(b).clone(), a.max(b).clone()));
+    Sides::CutLinks(cut.into_set().into_iter().collect())
 }
 
 /// Reports members that do not answer and that their peers disagree about: they may be going down.
@@ -218,19 +205,16 @@ fn doubts(model: &Model, now: Moment) -> Vec<Finding> {
         .filter(|name| model.is_disputed(name, now))
         .filter_map(|name| {
             let since = model.disagreements.get(name)?.since;
-            let says: Vec<String> = model
-                .views_on(name, now)
-                .filter_map(|(host, report)| {
-                    let word = if report.node(name)?.running? {
-                        "running"
-                    } else {
-                        "not running"
-                    };
-                    Some(format!("{host} sees it {word}"))
+            let says = model.views_on(name, now).filter_map(|(host, report)| {
+                let by = host.clone();
+                Some(if report.node(name)?.running? {
+                    MemberFact::SeenRunning { by }
+                } else {
+                    MemberFact::SeenNotRunning { by }
                 })
-                .collect();
-            let title = format!("the other members disagree on whether {name} runs");
-            let age = now.since(since).as_secs();
+            });
+            let title = MemberFact::PeersDisagree { node: name.clone() };
+            let seconds = now.since(since).as_secs();
             Some(
                 Finding::new(
                     Rule::D16,
@@ -239,7 +223,7 @@ fn doubts(model: &Model, now: Moment) -> Vec<Finding> {
                     title,
                 )
                 .evidence(says)
-                .evidence((age > 0).then(|| format!("for {age} s")))
+                .evidence((seconds > 0).then_some(MemberFact::DisagreementAge { seconds }))
                 .follows(Root::member(name)),
             )
         })

@@ -2,12 +2,12 @@
 //! hosts' clocks differ). Also N11: rmqtop is not tested with this release.
 
 use crate::causes::cause::Cause;
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::hosts::machine::CLOCK_SLACK;
-use rmqtop_model::text::words::and;
-use rmqtop_model::{Feature, Model, Moment, NodeName, NodeState, Rmqtop, SourceKind};
+use rmqtop_model::{Feature, Model, Moment, NodeName, NodeState, Rmqtop, Shown, SourceKind};
 use std::collections::BTreeMap;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -54,7 +54,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 /// N9. It compares the hosts with each other: the clock of this machine may be the wrong one.
 fn clocks(model: &Model, now: Moment) -> Option<Finding> {
     let hosts = model.inventory.machines().map(|host| &host.name);
-    let offsets = hosts.filter_map(|host| Some((model.clock_ahead(host, now)?, host)));
+    let offsets = hosts.filter_map(|host| Some((model.clock_ahead(host, now)?, host.clone())));
     let offsets: Vec<_> = offsets.collect();
     let ((least, late), (most, early)) = (offsets.iter().min()?, offsets.iter().max()?);
     let apart = most.abs_diff(*least);
@@ -63,39 +63,41 @@ fn clocks(model: &Model, now: Moment) -> Option<Finding> {
     if apart <= CLOCK_SLACK + delay {
         return None;
     }
-    let title = format!("the clock of {early} is {apart} s ahead of that of {late}");
-    let each = offsets
-        .iter()
-        .map(|(ahead, host)| format!("{host} {ahead:+} s"));
-    let finding = Finding::new(Rule::N9, Severity::Info, model.subject(), title);
-    let finding = finding.evidence([format!("compared with this machine: {}", and(each))]);
-    Some(finding.causes([Cause::not_known(format!(
-        "`timedatectl` on {early} and {late}"
-    ))]))
+    let title = MemberFact::ClocksApart {
+        early: early.clone(),
+        late: late.clone(),
+        seconds: apart,
+    };
+    let cause = Cause::not_known(format!("`timedatectl` on {early} and {late}"));
+    let finding = Finding::new(Rule::N9, Severity::Info, model.subject(), title).evidence([
+        MemberFact::ClockOffsets {
+            seconds_ahead: offsets,
+        },
+    ]);
+    Some(finding.causes([cause]))
 }
 
 /// N6.
 fn releases(model: &Model, now: Moment) -> Option<Finding> {
-    let mut releases: BTreeMap<String, Vec<NodeName>> = BTreeMap::new();
+    let mut releases: BTreeMap<Shown, Vec<NodeName>> = BTreeMap::new();
     for view in model.nodes(now) {
         let is_member = view.state == NodeState::Running && view.member != Some(false);
         // A member's last known release may be out of date.
         let version = view.stats.and_then(|stats| stats.version.as_ref());
         if let Some(version) = version.filter(|_| is_member) {
-            let release = version.to_string();
+            let release = version.text.clone();
             releases.entry(release).or_default().push(view.name);
         }
     }
     if releases.len() < 2 {
         return None;
     }
-    let title = format!(
-        "the members run different releases: {}",
-        and(releases.keys())
-    );
+    let title = MemberFact::MixedReleases {
+        releases: releases.keys().cloned().collect(),
+    };
     let lines = releases
-        .iter()
-        .map(|(release, nodes)| format!("{release}: {}", and(nodes)));
+        .into_iter()
+        .map(|(release, nodes)| MemberFact::MembersOnRelease { release, nodes });
     let finding = Finding::new(Rule::N6, Severity::Info, model.subject(), title).evidence(lines);
     let next = format!(
         "upgrade the others, then enable the feature flags that {} names",
@@ -110,7 +112,9 @@ fn untested(model: &Model, now: Moment) -> Option<Finding> {
         .views(now)
         .filter_map(|(_, report)| report.version.as_ref());
     let version = versions.find(|it| it.is_release() && !it.has(Feature::Tested))?;
-    let title = format!("rmqtop is not tested with RabbitMQ {version}");
+    let title = MemberFact::UntestedRelease {
+        version: version.clone(),
+    };
     Some(Finding::new(
         Rule::N11,
         Severity::Info,

@@ -1,7 +1,7 @@
 //! N13: a node with another name runs on a member's host.
 
 use super::admission;
-use crate::causes::fact::Fact;
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
@@ -68,14 +68,18 @@ fn finding(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
         .collect();
     used.retain(|known| known.server.takes_clients());
     let server = used.first().map(|known| known.server);
-    let gets = if server.is_some() {
-        ", and gets a share of the clients"
-    } else {
-        ""
+    let mut title = MemberFact::Impostor {
+        other: other.clone(),
+        host: host.clone(),
+        node: name.clone(),
     };
-    let title = format!("{other} runs on {host} instead of {name}{gets}");
+    if server.is_some() {
+        title = MemberFact::ImpostorInUse {
+            impostor: Box::new(title),
+        };
+    }
     let finding = Finding::new(Rule::N13, Severity::Critical, node.subject(), title)
-        .causes([Fact::OtherNodeName])
+        .causes([MemberFact::OtherNodeName])
         .step(format!(
             "restore the name, or set NODENAME={name} in rabbitmq-env.conf; then restart the \
              service"

@@ -1,10 +1,9 @@
 //! N12: a member has just started. Nothing else shows a crash that systemd has already mended.
 
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::{and, some};
 use rmqtop_model::{Model, Moment, NodeState, NodeView, SourceKind};
 use std::time::Duration;
 
@@ -31,25 +30,21 @@ pub(crate) fn recent_start(node: &NodeView<'_>) -> Option<Duration> {
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let nodes = model.nodes(now);
-    let started: Vec<_> = nodes
+    let (started, uptimes): (Vec<_>, Vec<_>) = nodes
         .iter()
-        .filter_map(|it| Some((&it.name, recent_start(it)?)))
+        .filter_map(|node| Some((node.name.clone(), recent_start(node)?)))
         .filter(|(node, uptime)| {
             !now.wall
                 .checked_sub(*uptime)
                 .is_ok_and(|at| model.is_planned_start(node, at))
         })
-        .collect();
+        .unzip();
     if started.is_empty() {
         return Vec::new();
     }
-    let title = format!(
-        "{} started in the last ten minutes",
-        and(started.iter().map(|(name, _)| name))
-    );
-    let uptimes = some(started.iter().map(|(_, uptime)| age(*uptime)));
+    let title = MemberFact::RecentStarts { nodes: started };
     vec![
         Finding::new(Rule::N12, Severity::Info, model.subject(), title)
-            .evidence([format!("up for {uptimes}")]),
+            .evidence([MemberFact::Uptimes { uptimes }]),
     ]
 }

@@ -3,11 +3,11 @@
 
 use super::hogs;
 use crate::causes::cause::Cause;
+use crate::facts::ResourceFact;
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use rmqtop_model::metrics::flow::STEP;
-use rmqtop_model::text::format::{age, bytes};
 use rmqtop_model::{Model, Moment, NodeView, Rmqtop, SampleSeries};
 use std::time::Duration;
 
@@ -89,10 +89,10 @@ pub(super) fn finding(model: &Model, view: &NodeView<'_>, now: Moment) -> Option
             && left / rise <= AHEAD * SPANS as u64)
             .then_some((rise, span))
     })?;
-    let time = age(Duration::from_secs(
-        (left * span / rise).div_ceil(60).max(1) * 60,
-    ));
-    let title = format!("at this rate {node} will reach its memory limit in about {time}");
+    let title = ResourceFact::MemoryRunsOut {
+        node: node.clone(),
+        within: Duration::from_mins((left * span / rise).div_ceil(60).max(1)),
+    };
     let mut finding =
         Finding::new(Rule::N8, Severity::Warning, view.subject(), title).case("memory");
     finding
@@ -100,12 +100,11 @@ pub(super) fn finding(model: &Model, view: &NodeView<'_>, now: Moment) -> Option
         .push("publishers will then be blocked on every node".to_owned());
     let holder = hogs::largest(model, node, (rise * 3 / 2).max(used / 10), now);
     let cause = holder.map_or_else(|| unknown_holder(model), |row| hogs::holding(model, row));
-    let finding = finding.evidence([format!(
-        "{} of {} used, {} more every minute",
-        bytes(used),
-        bytes(limit),
-        bytes(rise * 60 / span)
-    )]);
+    let finding = finding.evidence([ResourceFact::MemoryRise {
+        used,
+        limit,
+        per_minute: rise * 60 / span,
+    }]);
     model.alarms_on(node, now).is_empty().then(|| {
         finding
             .causes([cause])

@@ -2,15 +2,15 @@
 //! which one it is.
 
 use super::hogs;
-use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
-use crate::causes::fact::noun;
+use crate::causes::cause::{Cause, WithStep};
 use crate::causes::stall;
+use crate::facts::members::{Query, SignOfLife, Strain};
+use crate::facts::{MemberFact, ResourceFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::queues::depths::FEW;
-use rmqtop_model::text::words::{and, count};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Bottleneck, FailureKind, LoadReport, Model, Moment, NodeState, NodeView, Response, SourceKind,
     ViewScope,
@@ -49,7 +49,7 @@ struct Delay {
     /// Its time, divided by the effort that the query takes.
     weight: Duration,
     took: Duration,
-    what: &'static str,
+    what: Query,
 }
 
 /// A running member, and how it copes.
@@ -93,37 +93,23 @@ impl RunningMember<'_> {
                 .is_none_or(|load| load.quota.is_none_or(|percent| percent >= 20))
     }
 
-    fn describe(&self) -> String {
-        let seconds = self.delay.took.as_secs();
-        let mut facts = vec![match (self.is_mute(), self.view.known.still_works()) {
-            (true, true) => {
-                format!("its API gave no answer in {seconds} s, but its host shows that it works")
-            }
-            (true, false) => {
-                format!("its API gave no answer in {seconds} s, but it answers its peers")
-            }
-            (false, _) => format!("{} took {seconds} s", self.delay.what),
-        }];
-        facts.extend(self.run_queue().map(|length| format!("run queue {length}")));
-        if let Some(load) = self.load {
-            facts.extend(load.average.map(|(average, processors)| {
-                format!(
-                    "load {average:.1} on {}",
-                    count(u64::from(processors), "CPU")
-                )
-            }));
-            let waits = load.waits.iter().filter(|(_, share)| *share >= 10);
-            facts.extend(
-                waits.map(|(what, share)| {
-                    format!("waits for {} {share} % of the time", noun(*what))
-                }),
-            );
-            facts.extend(
-                load.quota
-                    .map(|percent| format!("limited to {percent} % of a CPU")),
-            );
+    fn strain(&self) -> MemberFact {
+        let sign = if !self.is_mute() {
+            SignOfLife::LateAnswer(self.delay.what)
+        } else if self.view.known.still_works() {
+            SignOfLife::Host
+        } else {
+            SignOfLife::Peers
+        };
+        MemberFact::Strained {
+            node: self.view.name.clone(),
+            strain: Box::new(Strain {
+                sign,
+                took: self.delay.took,
+                run_queue: self.run_queue(),
+                load: self.load.cloned(),
+            }),
         }
-        format!("{}: {}", self.view.name, facts.join("; "))
     }
 }
 
@@ -148,8 +134,8 @@ pub(crate) fn is_struggling(model: &Model, now: Moment) -> bool {
 /// The slowest current answer for which all members worked. Very many queues take their time on any cluster.
 fn shared_delay(model: &Model, now: Moment) -> Option<Delay> {
     let queries = [
-        (SourceKind::Totals, "the totals", 1),
-        (SourceKind::Queues, "the list of queues", 3),
+        (SourceKind::Totals, Query::Totals, 1),
+        (SourceKind::Queues, Query::Queues, 3),
     ];
     let delays = queries.into_iter().filter_map(|(kind, what, effort)| {
         let status = model.sources.get(&(kind, None))?;
@@ -209,7 +195,7 @@ fn sluggish(model: &Model, now: Moment) -> Vec<RunningMember<'_>> {
         let own = Delay {
             weight: took,
             took,
-            what: "the list of members",
+            what: Query::Members,
         };
         let load = view
             .host
@@ -270,21 +256,19 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     {
         return Vec::new();
     }
-    let names = and(slow.iter().map(|member| &member.view.name));
-    let verb = if slow.len() == 1 { "is" } else { "are" };
     // One slow member delays the answers of all.
     let is_located = slow.len() == 1
         || slow
             .iter()
             .all(|member| member.is_mute() || member.bottleneck().is_some());
     let title = if is_located {
-        format!("{names} {verb} running, but slow")
+        let nodes = slow.iter().map(|member| member.view.name.clone()).collect();
+        MemberFact::SlowMembers { nodes }
     } else {
-        format!(
-            "the cluster answers slowly: {} took {} s",
-            worst.delay.what,
-            worst.delay.took.as_secs()
-        )
+        MemberFact::SlowCluster {
+            query: worst.delay.what,
+            took: worst.delay.took,
+        }
     };
     let may_be_queued =
         model.queue_count(now) >= Some(CROWDED) && !slow.iter().any(RunningMember::is_strained);
@@ -300,7 +284,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
                 .filter(|_| is_located)
                 .map(|member| member.view.subject()),
         )
-        .evidence(slow.iter().map(RunningMember::describe));
+        .evidence(slow.iter().map(RunningMember::strain));
     let hog = slow
         .iter()
         .filter(|member| member.may_be_hogged())
@@ -342,7 +326,7 @@ fn cause(worst: &RunningMember<'_>, all: &[RunningMember<'_>]) -> Cause {
     };
     let step = format!("{step}; do not restart the broker");
     match worst.bottleneck() {
-        Some(what) => Fact::WaitsFor { resource: what }.then(step),
+        Some(what) => ResourceFact::WaitsFor { resource: what }.then(step),
         None => Cause::not_known(step),
     }
 }

@@ -1,9 +1,9 @@
 //! Owns D15: a member runs, but reports no statistics although other members do.
 
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::and;
 use rmqtop_model::{Model, Moment, NodeState, NodeView, SourceKind};
 
 pub(crate) const CHECK: Check = define_check! {
@@ -34,10 +34,12 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let (with, without): (Vec<_>, Vec<_>) = running.partition(|node| node.stats.is_some());
     let is_odd = |node: &&NodeView<'_>| !with.is_empty() && bare.contains(&&node.name);
     let finding = |node: &NodeView<'_>| {
-        let title = format!("{} runs, but reports no statistics", node.name);
-        let others = and(with.iter().map(|other| &other.name));
+        let title = MemberFact::NoStatistics {
+            node: node.name.clone(),
+        };
+        let nodes = with.iter().map(|other| other.name.clone()).collect();
         Finding::new(Rule::D15, Severity::Info, node.subject(), title)
-            .evidence([format!("statistics are available for {others}")])
+            .evidence([MemberFact::StatisticsOfOthers { nodes }])
     };
     without.iter().filter(is_odd).map(finding).collect()
 }

@@ -1,9 +1,9 @@
 //! N15: the hosts are new, and no cluster has been built on them. Every other finding then follows from that.
 
+use crate::facts::MemberFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::count;
 use rmqtop_model::{Model, Moment, NodeView, SourceKind};
 use rmqtop_runbooks::Runbook;
 
@@ -21,16 +21,16 @@ pub(crate) const CHECK: Check = define_check! {
 };
 
 /// What shows that the node's host is new.
-fn evidence(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<String> {
+fn evidence(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<MemberFact> {
     let host = &node.host?.name;
     if node.lacks_broker() {
-        return Some(format!(
-            "{host} has no RabbitMQ service of the configured name, and runs no broker"
-        ));
+        return Some(MemberFact::NoBroker { host: host.clone() });
     }
     let status = Model::current(&model.statuses, host, SourceKind::NodeStatus, now)?;
     let is_new = status.members().eq([&node.name]) && status.holdings?.is_fresh();
-    is_new.then(|| format!("{} runs alone, and is empty", node.name))
+    is_new.then(|| MemberFact::AloneAndEmpty {
+        node: node.name.clone(),
+    })
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
@@ -38,17 +38,14 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         return Vec::new();
     }
     let nodes = model.nodes(now);
-    let evidence: Option<Vec<String>> = nodes
+    let evidence: Option<Vec<MemberFact>> = nodes
         .iter()
         .map(|node| evidence(model, node, now))
         .collect();
     let Some(evidence) = evidence else {
         return Vec::new();
     };
-    let title = format!(
-        "no cluster is set up on these {}; bootstrap builds it",
-        count(nodes.len(), "host")
-    );
+    let title = MemberFact::Unbuilt { hosts: nodes.len() };
     let finding =
         Finding::new(Rule::N15, Severity::Critical, model.subject(), title).evidence(evidence);
     vec![if nodes.iter().any(NodeView::lacks_broker) {

@@ -2,14 +2,13 @@
 
 use super::admission;
 use crate::causes::cause::{Cause, Why};
-use crate::causes::fact::Fact;
+use crate::facts::MemberFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};
 use rmqtop_commands::shell::argv::quoted;
-use rmqtop_model::text::words::some;
 use rmqtop_model::{HostEntry, Model, Moment, NodeName, NodeState, SourceKind, Subject, VhostName};
 use rmqtop_runbooks::{Runbook, advice};
 
@@ -30,12 +29,12 @@ pub(crate) const CHECK: Check = define_check! {
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let found = model.inventory.nodes().filter_map(|(host, node)| {
-        let title = match down_on(model, node, now) {
-            [] => return None,
-            [one] => format!("the virtual host {one} is stopped on {node}"),
-            several => format!("the virtual hosts {} are stopped on {node}", some(several)),
+        let vhosts = down_on(model, node, now).to_vec();
+        let first = vhosts.first()?.0.to_string();
+        let title = MemberFact::VhostsStopped {
+            vhosts,
+            node: node.clone(),
         };
-        let first = down_on(model, node, now).first()?.0.to_string();
         let finding = Finding::new(
             Rule::Q6,
             Severity::Critical,
@@ -58,7 +57,7 @@ fn advised(
     let on = &host.name;
     let foreign = model.admission(on, now).and_then(|it| it.foreign.as_ref());
     let cause = match foreign {
-        Some(file) => Cause::from(Fact::ForeignFile {
+        Some(file) => Cause::from(MemberFact::ForeignFile {
             owner: file.owner.clone(),
             path: file.path.clone(),
         }),

@@ -1,13 +1,11 @@
 //! What the samples of a queue show: Q13 (it is full) and Q14 (its dead letters are stuck).
 
 use super::drain;
-use crate::causes::fact::Fact;
+use crate::facts::QueueFact;
 use crate::findings::accepted::capped;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::format::bytes;
-use rmqtop_model::text::words::count;
 use rmqtop_model::{Model, Moment, Overflow, QueueFlow, Shown, SourceKind};
 use rmqtop_runbooks::{Runbook, advice};
 use serde_json::Value;
@@ -55,24 +53,25 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found
 }
 
-fn finding(rule: Rule, queue: &QueueFlow, title: String) -> Finding {
+fn finding(rule: Rule, queue: &QueueFlow, title: QueueFact) -> Finding {
     let consumers = queue
         .figures
         .consumers
-        .map(|it| format!("in vhost {}, with {}", queue.vhost, count(it, "consumer")));
+        .map(|consumers| QueueFact::ConsumerCount {
+            vhost: queue.vhost.clone(),
+            consumers,
+        });
     Finding::new(rule, Severity::Warning, queue.subject(), title).evidence(consumers)
 }
 
 fn stuck(queue: &QueueFlow) -> Option<Finding> {
     let target = (queue.stuck_letters > 0).then(|| queue.settings().dead_letter)??;
-    let title = format!(
-        "{} holds {} that it cannot forward",
-        queue.name,
-        count(queue.stuck_letters, "dead letter")
-    );
-
+    let title = QueueFact::StuckLetters {
+        queue: queue.name.clone(),
+        letters: queue.stuck_letters,
+    };
     Some(
-        finding(Rule::Q14, queue, title).causes([Fact::DeadLettersRefused {
+        finding(Rule::Q14, queue, title).causes([QueueFact::DeadLettersRefused {
             exchange: Shown::new(&target.exchange),
             key: target.key.as_deref().map(Shown::new),
         }]),
@@ -88,24 +87,26 @@ fn full(queue: &QueueFlow) -> Option<Finding> {
     let held = queue.figures.ready? + queue.stuck_letters;
     // A classic queue refuses the message that would exceed the limit, so it stays just below it.
     let with_next = queue.ready_bytes.map(|size| size + size / held.max(1));
-    let by_length = settings
-        .max_length
-        .filter(|most| held >= *most)
-        .map(|most| format!("{} (max-length)", count(most, "message")));
-    let by_size = settings
-        .max_bytes
-        .filter(|most| with_next > Some(*most))
-        .map(|most| format!("{} (max-length-bytes)", bytes(most)));
-    let (key, most) = if by_length.is_some() {
-        ("max-length", settings.max_length)
+    let name = queue.name.clone();
+    let (key, most, title) = if let Some(most) = settings.max_length.filter(|most| held >= *most) {
+        (
+            "max-length",
+            most,
+            QueueFact::FullByLength { queue: name, most },
+        )
     } else {
-        ("max-length-bytes", settings.max_bytes)
+        let most = settings.max_bytes.filter(|most| with_next > Some(*most))?;
+        (
+            "max-length-bytes",
+            most,
+            QueueFact::FullBySize { queue: name, most },
+        )
     };
     let is_argument = queue
         .arguments
         .get(format!("x-{key}").as_str())
         .and_then(Value::as_u64)
-        == most;
+        == Some(most);
     let change = match &queue.policy {
         _ if is_argument => advice!(
             "raise `x-{key}` in its application and with {}",
@@ -116,11 +117,6 @@ fn full(queue: &QueueFlow) -> Option<Finding> {
         }
         None => advice!("raise `{key}` in its operator policy"),
     };
-    let title = format!(
-        "{} is full and refuses messages: its limit is {}",
-        queue.name,
-        by_length.or(by_size)?
-    );
     let step = advice!("let its consumers catch up, or {}", change);
     Some(
         finding(Rule::Q13, queue, title)

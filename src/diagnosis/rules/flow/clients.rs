@@ -1,13 +1,13 @@
 //! Clients that misuse the broker: D23 (a connection runs out of channels) and D24 (connections churn).
 
+use crate::facts::{ClientFact, Fact};
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::clients::identity::addresses;
-use rmqtop_model::metrics::flow::CHURN_MINUTES;
-use rmqtop_model::text::format::rate;
 use rmqtop_model::text::words::some;
-use rmqtop_model::{ChannelUse, ConsumingClient, Model, Moment, QueueFlow, SourceKind, Subject};
+use rmqtop_model::{
+    ChannelUse, ConsumingClient, IntoTree, Model, Moment, QueueFlow, SourceKind, Subject,
+};
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeMap;
 
@@ -44,20 +44,12 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         return Vec::new();
     };
     let churn = flow.totals.churn().map(|opened| {
-        let title = format!(
-            "clients keep reconnecting: {} new connections for {CHURN_MINUTES} minutes",
-            rate(opened)
-        );
+        let title = ClientFact::Churn { opened };
+        let open = flow.totals.connections;
+        let clients = labels(model, &flow.newest_clients);
         Finding::new(Rule::D24, Severity::Warning, Subject::Clients, title)
-            .evidence(
-                flow.totals
-                    .connections
-                    .map(|open| format!("open connections: {open}")),
-            )
-            .evidence(
-                (!flow.newest_clients.is_empty())
-                    .then(|| format!("the newest: {}", describe(model, &flow.newest_clients))),
-            )
+            .evidence(open.map(|open| ClientFact::OpenConnections { open }))
+            .evidence((!clients.is_empty()).then_some(ClientFact::NewestClients { clients }))
             .evidence(whereabouts(model, &flow.newest_clients))
     });
     flow.channel_users
@@ -75,10 +67,11 @@ fn leak(model: &Model, usage: &ChannelUse) -> Option<Finding> {
     } = usage;
     let connection = &client.connection;
     (*limit >= FEW_CHANNELS && channels * 10 >= limit * 9).then(|| {
-        let title = format!(
-            "the client {} holds {channels} of its {limit} channels",
-            client.describe(model)
-        );
+        let title = ClientFact::ChannelLeak {
+            client: client.describe(model),
+            channels: *channels,
+            limit: *limit,
+        };
         Finding::new(
             Rule::D23,
             Severity::Warning,
@@ -91,8 +84,13 @@ fn leak(model: &Model, usage: &ChannelUse) -> Option<Finding> {
     })
 }
 
-/// The names of these clients, with one for each family.
+/// The first few of their labels.
 pub(crate) fn describe(model: &Model, clients: &[ConsumingClient]) -> String {
+    some(labels(model, clients))
+}
+
+/// The names of these clients, with one for each family.
+pub(crate) fn labels(model: &Model, clients: &[ConsumingClient]) -> Vec<String> {
     let mut families: BTreeMap<_, Vec<&ConsumingClient>> = BTreeMap::new();
     for client in clients {
         families
@@ -100,7 +98,7 @@ pub(crate) fn describe(model: &Model, clients: &[ConsumingClient]) -> String {
             .or_default()
             .push(client);
     }
-    some(families.iter().filter_map(|(family, members)| {
+    let labels = families.iter().filter_map(|(family, members)| {
         let first = members.first()?.describe(model);
         let is_one = members.iter().all(|member| member.describe(model) == first);
         Some(if is_one {
@@ -108,15 +106,16 @@ pub(crate) fn describe(model: &Model, clients: &[ConsumingClient]) -> String {
         } else {
             format!("{} x{}", family.pattern(), members.len())
         })
-    }))
+    });
+    labels.collect()
 }
 
 /// The machines of these clients, unless their names say it.
-pub(crate) fn whereabouts(model: &Model, clients: &[ConsumingClient]) -> Option<String> {
+pub(crate) fn whereabouts(model: &Model, clients: &[ConsumingClient]) -> Option<Fact> {
     let identities = clients.iter().map(|client| client.identity(model));
     let untold = identities.filter(|identity| identity.is_named || clients.len() > 1);
-    addresses(untold.map(|identity| identity.origin))
-        .map(|addresses| format!("connected from {addresses}"))
+    let origins = untold.filter_map(|identity| identity.origin).into_set();
+    (!origins.is_empty()).then(|| ClientFact::ConnectedFrom { origins }.into())
 }
 
 /// Whether a finding names a client of which only the load balancer's address is known.

@@ -1,14 +1,15 @@
 //! Q22: one consumer of a queue is stalled, while others work.
 
-use super::clients::{describe, whereabouts};
+use super::clients::{labels, whereabouts};
+use crate::facts::QueueFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
-use crate::rules::symptoms::{queue_label, seconds};
+use crate::rules::symptoms::queue_label;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::count;
 use rmqtop_model::{ConsumingClient, IntoTree, Model, Moment, QueueFlow, SourceKind, Subject};
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 pub(crate) const CHECK: Check = define_check! {
     look: check,
@@ -44,13 +45,12 @@ fn finding(model: &Model, queue: &QueueFlow) -> Option<Finding> {
     let idle = stalled.clone().map(|consumer| consumer.seconds).min()?;
     let held: u64 = stalled.clone().map(|consumer| consumer.held).sum();
     let clients: Vec<ConsumingClient> = stalled.map(|consumer| consumer.client.clone()).collect();
-    let title = format!(
-        "{} on {}: {} held, none acknowledged for {}",
-        describe(model, &clients),
-        queue_label(&queue.vhost, &queue.name),
-        count(held, "message"),
-        seconds(idle)
-    );
+    let title = QueueFact::StalledConsumers {
+        clients: labels(model, &clients),
+        queue: queue_label(&queue.vhost, &queue.name),
+        held,
+        idle: Duration::from_secs(idle),
+    };
     let connections: BTreeSet<&str> = clients
         .iter()
         .map(|client| client.connection.raw())

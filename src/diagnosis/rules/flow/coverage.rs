@@ -1,5 +1,6 @@
 //! S12: what rmqtop cannot say about the flow of messages; and what a calm summary leaves out.
 
+use crate::facts::RouteFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
@@ -62,7 +63,7 @@ pub fn growing_backlog(model: &Model, now: Moment) -> Option<String> {
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let delay = model.statistics_delay();
-    let title = format!("queue depths and members' figures may be {delay} s old");
+    let title = RouteFact::RareStatistics { seconds: delay };
     let mut found = unchecked(model, now);
     found.extend(
         (delay > 0).then(|| Finding::new(Rule::S18, Severity::Info, model.subject(), title)),
@@ -71,23 +72,21 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 }
 
 fn unchecked(model: &Model, now: Moment) -> Vec<Finding> {
-    let omitted = model
-        .flow
-        .last()
-        .map(|it| &it.omitted)
-        .into_iter()
-        .chain(model.links.last().map(|it| &it.omitted));
-    let mut gaps: Vec<String> = omitted.flatten().map(ToString::to_string).collect();
+    let mut gaps = Vec::new();
+    if let Some(flow) = model.flow.last() {
+        let omitted = flow.omitted.iter().cloned();
+        gaps.extend(omitted.map(|omission| RouteFact::FlowOmitted { omission }));
+    }
+    if let Some(links) = model.links.last() {
+        let omitted = links.omitted.iter().cloned();
+        gaps.extend(omitted.map(|omission| RouteFact::LinksOmitted { omission }));
+    }
     let flags = model
         .metadata_store
         .last()
         .map_or(&[][..], |it| &it.disabled);
     let uncounted = flags.iter().find(|it| it.raw() == "drop_unroutable_metric");
-    gaps.extend(
-        uncounted.map(|flag| {
-            format!("dropped messages are not counted without the feature flag {flag}")
-        }),
-    );
+    gaps.extend(uncounted.map(|flag| RouteFact::UncountedDrops { flag: flag.clone() }));
     let failure = unexplained_failure(model, now);
     let thresholds = &model.inventory.thresholds;
     let needs_statistics = !thresholds.exchanges.is_empty()
@@ -112,7 +111,7 @@ fn unchecked(model: &Model, now: Moment) -> Vec<Finding> {
             Rule::S12,
             severity,
             model.subject(),
-            "message flow is not fully checked",
+            RouteFact::FlowUnchecked,
         )
         .evidence(gaps)
         .follows(is_unknown.then(|| slow::root(model, now)).flatten()),
@@ -121,13 +120,20 @@ fn unchecked(model: &Model, now: Moment) -> Vec<Finding> {
 
 /// A failure or a stale answer while every member runs. These queries are rare, so a failure that a
 /// member's absence caused outlasts that absence.
-fn unexplained_failure(model: &Model, now: Moment) -> Option<String> {
-    let is_stale = model.flow.age(now) > Some(freshness_limit(SourceKind::Flow));
-    let words = match model.flow.failure().or_else(|| model.links.failure()) {
+fn unexplained_failure(model: &Model, now: Moment) -> Option<RouteFact> {
+    let fact = match model.flow.failure().or_else(|| model.links.failure()) {
         Some(failure) if failure.kind.is_of_login() => return None,
-        Some(failure) => failure.to_string(),
-        None if is_stale => model.flow.absence(now),
-        None => return None,
+        Some(failure) if model.flow.failure().is_some() => RouteFact::FlowFailure {
+            message: failure.message.clone(),
+        },
+        Some(failure) => RouteFact::LinksFailure {
+            message: failure.message.clone(),
+        },
+        None => {
+            let limit = freshness_limit(SourceKind::Flow);
+            let old = model.flow.age(now).filter(|old| *old > limit)?;
+            RouteFact::StaleFlow { old }
+        }
     };
     let is_settled = |node: &NodeName| {
         model
@@ -135,7 +141,7 @@ fn unexplained_failure(model: &Model, now: Moment) -> Option<String> {
             .is_none_or(|it| it > freshness_limit(SourceKind::Flow))
     };
     let others_answer = model.views(now).count() == model.inventory.nodes().count();
-    (others_answer && model.members().iter().all(is_settled)).then_some(words)
+    (others_answer && model.members().iter().all(is_settled)).then_some(fact)
 }
 
 /// The traffic of the last half minute, to be appended to "nothing is wrong".

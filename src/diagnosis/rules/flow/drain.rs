@@ -1,5 +1,5 @@
 //! Queues that do not drain: Q4 (no consumer), Q5 (a loop), Q7 (stalled consumers) and Q12 (growth). The model
-//! decides; this puts its answer into words, for the findings and for the queue's details.
+//! decides; this turns its answer into facts, for the findings and for the queue's details.
 
 mod remedy;
 
@@ -7,18 +7,17 @@ pub(crate) use remedy::{needs_permission, of_dead_letters, on_queue, silent_clie
 
 use super::clients;
 use crate::causes::cause::Cause;
+use crate::facts::queues::{QueueLimit, WhenFull};
+use crate::facts::{Fact, QueueFact};
 use crate::findings::accepted::capped;
-
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::symptoms::queue_label;
 use crate::rules::{Rule, applications, define_check};
 use rmqtop_model::queues::is_unavailable;
-use rmqtop_model::text::format::{age, rate};
-use rmqtop_model::text::words::count;
 use rmqtop_model::{
-    ApplicationName, DrainObstacle, IntoTree, Model, Moment, Overflow, QueueRow, SourceKind,
-    Subject, Supply, Symptom, Undrained,
+    ApplicationName, DrainObstacle, IntoTree, Model, Moment, Overflow, QueueFigures, QueueRow,
+    SourceKind, Subject, Supply, Symptom, Undrained,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -93,30 +92,7 @@ pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Finding {
         row.messages.is_some() && row.consumers == queue.figures.consumers && !model.counts_apart
     });
     let figures = figures.unwrap_or(queue.figures);
-    let name = queue_label(&queue.vhost, &queue.name);
-    let messages = count(figures.messages.unwrap_or(0), "message");
-    let (rule, title) = match found.symptom {
-        Some(Symptom::Deserted) => (
-            Rule::Q4,
-            format!("{name} has no consumer, and holds {messages}"),
-        ),
-        Some(Symptom::Looping) if figures.unacknowledged == Some(0) => (
-            Rule::Q5,
-            format!("{name} has delivered the same messages again and again"),
-        ),
-        Some(Symptom::Looping) => (
-            Rule::Q5,
-            format!("{name} delivers the same messages again and again"),
-        ),
-        Some(Symptom::Stalled) => (
-            Rule::Q7,
-            format!("the consumers of {name} acknowledge nothing"),
-        ),
-        Some(Symptom::Growing) | None => (
-            Rule::Q12,
-            format!("{name} keeps growing: it holds {messages}"),
-        ),
-    };
+    let (rule, title) = rule_and_title(found, &figures);
     let may_delay =
         rule == Rule::Q12 && found.obstacle == DrainObstacle::NoConsumer && queue.may_delay();
     let severity = if found.symptom.is_none() || may_delay {
@@ -124,13 +100,12 @@ pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Finding {
     } else {
         Severity::Warning
     };
-    let state = format!(
-        "in vhost {}: {} ready, {} unacknowledged, {}",
-        queue.vhost,
-        figures.ready.unwrap_or(0),
-        figures.unacknowledged.unwrap_or(0),
-        count(figures.consumers.unwrap_or(0), "consumer")
-    );
+    let state = QueueFact::Depth {
+        vhost: queue.vhost.clone(),
+        ready: figures.ready.unwrap_or(0),
+        unacknowledged: figures.unacknowledged.unwrap_or(0),
+        consumers: figures.consumers.unwrap_or(0),
+    };
     dated(
         Finding::new(rule, severity, queue.subject(), title),
         model,
@@ -144,6 +119,20 @@ pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Finding {
     .causes(remedy::causes(model, found, now))
     .also_about(culprits(model, found))
     .follows(root(model, found, rule, now))
+}
+
+fn rule_and_title(found: &Undrained<'_>, figures: &QueueFigures) -> (Rule, QueueFact) {
+    let queue = queue_label(&found.queue.vhost, &found.queue.name);
+    let messages = figures.messages.unwrap_or(0);
+    match found.symptom {
+        Some(Symptom::Deserted) => (Rule::Q4, QueueFact::Deserted { queue, messages }),
+        Some(Symptom::Looping) if figures.unacknowledged == Some(0) => {
+            (Rule::Q5, QueueFact::Looped { queue })
+        }
+        Some(Symptom::Looping) => (Rule::Q5, QueueFact::Looping { queue }),
+        Some(Symptom::Stalled) => (Rule::Q7, QueueFact::Stalled { queue }),
+        Some(Symptom::Growing) | None => (Rule::Q12, QueueFact::Growing { queue, messages }),
+    }
 }
 
 /// The finding that explains this one, if it is reported.
@@ -178,13 +167,14 @@ fn dated(finding: Finding, model: &Model, found: &Undrained<'_>) -> Finding {
 }
 
 /// Only the first few clients are known.
-fn machines(model: &Model, found: &Undrained<'_>) -> Option<String> {
+fn machines(model: &Model, found: &Undrained<'_>) -> Option<Fact> {
     let clients = found.queue.clients();
     let known = clients::whereabouts(model, clients)?;
     let may_lack_some =
         clients.len() > 2 && found.queue.figures.consumers > Some(clients.len() as u64);
     Some(if may_lack_some {
-        format!("{known}; the queue's details list the other consumers")
+        let fact = Box::new(known);
+        QueueFact::MoreConsumers { fact }.into()
     } else {
         known
     })
@@ -202,17 +192,9 @@ fn culprits(model: &Model, found: &Undrained<'_>) -> BTreeSet<ApplicationName> {
 }
 
 /// What has and has not happened.
-fn progress(found: &Undrained<'_>) -> Option<String> {
+fn progress(found: &Undrained<'_>) -> Option<QueueFact> {
     if let DrainObstacle::Loop(repeats) = found.obstacle {
-        let finished = match repeats.finished {
-            0 => "no acknowledgement".to_owned(),
-            some => count(some, "acknowledgement"),
-        };
-        let span = age(Duration::from_secs(repeats.seconds));
-        return Some(format!(
-            "{} redeliveries and {finished} in {span}",
-            repeats.count
-        ));
+        return Some(QueueFact::Redeliveries { repeats });
     }
     let is_stuck = !matches!(
         found.obstacle,
@@ -220,32 +202,26 @@ fn progress(found: &Undrained<'_>) -> Option<String> {
     ) && !found.waited.is_zero()
         && !found.queue.has_uncounted_consumers()
         && (found.queue.was_consumed || found.obstacle != DrainObstacle::NoConsumer);
-    let again = match found.redelivered {
-        0 => String::new(),
-        some => format!(", and {some} came back after delivery"),
-    };
-    is_stuck.then(|| {
-        format!(
-            "no message was acknowledged for {}{again}",
-            age(found.waited)
-        )
+    is_stuck.then_some(QueueFact::NothingAcknowledged {
+        waited: found.waited,
+        redelivered: found.redelivered,
     })
 }
 
 /// How fast it grows, and the first limit that it will reach.
-fn outlook(model: &Model, found: &Undrained<'_>, now: Moment) -> Option<String> {
+fn outlook(model: &Model, found: &Undrained<'_>, now: Moment) -> Option<QueueFact> {
     let (queue, growth) = (&found.queue, found.growth);
     let (settings, figures) = (queue.settings(), queue.figures);
     let then = match settings.overflow {
-        Overflow::DropHead if settings.dead_letter.is_some() => "dead-letters its oldest messages",
-        Overflow::DropHead => "drops its oldest messages",
-        Overflow::Reject | Overflow::RejectAndDeadLetter => "refuses new messages",
+        Overflow::DropHead if settings.dead_letter.is_some() => WhenFull::DeadLetters,
+        Overflow::DropHead => WhenFull::Drops,
+        Overflow::Reject | Overflow::RejectAndDeadLetter => WhenFull::Refuses,
     };
     if settings
         .max_length
         .is_some_and(|most| figures.ready >= Some(most))
     {
-        return Some(format!("it has reached its max-length, and {then}"));
+        return Some(QueueFact::AtMaxLength { then });
     }
     if growth <= 0.0 {
         return None;
@@ -254,29 +230,21 @@ fn outlook(model: &Model, found: &Undrained<'_>, now: Moment) -> Option<String> 
     let size = size.and_then(|(bytes, messages)| bytes.checked_div(messages));
     let fitting = |bytes: u64| bytes.checked_div(size?);
     let by_length = settings.max_length.zip(figures.ready);
-    let by_length = by_length.map(|(most, ready)| {
-        (
-            most.saturating_sub(ready),
-            format!("its max-length, and then {then}"),
-        )
-    });
+    let by_length =
+        by_length.map(|(most, ready)| (most.saturating_sub(ready), QueueLimit::Length(then)));
     let by_size = settings.max_bytes.zip(queue.ready_bytes);
     let by_size = by_size.and_then(|(most, used)| fitting(most.saturating_sub(used)));
-    let by_size = by_size.map(|room| (room, format!("its max-length-bytes, and then {then}")));
+    let by_size = by_size.map(|room| (room, QueueLimit::Size(then)));
     let by_disk = queue.nodes.iter().filter_map(|node| {
         let left = Supply::Disk.left(model.node(node, now).stats?)?;
-        Some((fitting(left)?, format!("the disk limit of {node}")))
+        Some((fitting(left)?, QueueLimit::Disk(node.clone())))
     });
     let first = by_length.into_iter().chain(by_size).chain(by_disk).min();
     let limit = first.and_then(|(room, limit)| {
         let left = Duration::try_from_secs_f64(room as f64 / growth).ok()?;
-        (left < FAR).then(|| format!("; in about {} it reaches {limit}", age(left)))
+        (left < FAR).then_some((left, limit))
     });
-    Some(format!(
-        "it grows by {}{}",
-        rate(growth),
-        limit.unwrap_or_default()
-    ))
+    Some(QueueFact::Growth { growth, limit })
 }
 
 /// The finding that explains why the queue of this one does not drain.

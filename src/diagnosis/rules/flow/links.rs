@@ -1,13 +1,12 @@
 //! Q15: a shovel or a federation link does not run.
 
 use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::facts::RouteFact;
 use crate::findings::accepted::capped;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::model::freshness_limit;
-use rmqtop_model::text::words::some;
 use rmqtop_model::{BrokerLink, LinkKind, Model, Moment, Resource, Shown, SourceKind, Subject};
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeMap;
@@ -54,15 +53,20 @@ fn finding(links: &[&BrokerLink]) -> Option<Finding> {
         LinkKind::Federation => Resource::Federation,
     };
     let cause = match (&link.reason, link.state.raw(), &link.node) {
-        (Some(reason), ..) => Cause::from(Fact::LinkError {
+        (Some(reason), ..) => Cause::from(RouteFact::LinkError {
             reason: reason.clone(),
         }),
-        (_, "blocked", _) => Fact::LinkBlocked.into(),
+        (_, "blocked", _) => RouteFact::LinkBlocked.into(),
         (.., Some(node)) => Cause::not_known(format!("the log of {node}")),
-        (.., None) => Fact::LinkNotRunning.into(),
+        (.., None) => RouteFact::LinkNotRunning.into(),
     };
-    let served: Vec<&Shown> = links.iter().filter_map(|it| it.serves.as_ref()).collect();
-    let title = format!("the {kind} {name} moves no messages ({})", link.condition());
+    let served: Vec<Shown> = links
+        .iter()
+        .filter_map(|link| link.serves.clone())
+        .collect();
+    let title = RouteFact::LinkDown {
+        link: Box::new(link.clone()),
+    };
     let finding = Finding::new(
         Rule::Q15,
         Severity::Warning,
@@ -72,7 +76,7 @@ fn finding(links: &[&BrokerLink]) -> Option<Finding> {
         },
         title,
     )
-    .evidence((!served.is_empty()).then(|| format!("it feeds {}", some(served))))
+    .evidence((!served.is_empty()).then_some(RouteFact::LinkTargets { served }))
     .causes([cause]);
     // A restart ends no alarm, and can delete the backlog of a link that is connected.
     let may_restart = link.node.is_some() && !links.iter().any(|it| it.is_connected());
@@ -101,10 +105,9 @@ fn with_log(finding: Finding, model: &Model, link: &BrokerLink, now: Moment) -> 
     let Some(error) = own.max_by_key(|error| error.last) else {
         return finding;
     };
-    finding
-        .evidence([format!("the log says: {}", error.latest.words)])
-        .step(
-            "first correct what that entry names, at the other end or in the link's URI \
+    let words = error.latest.words.clone();
+    finding.evidence([RouteFact::LinkEntry { words }]).step(
+        "first correct what that entry names, at the other end or in the link's URI \
              (`rabbitmqctl set_parameter`); until then a restart fails too",
-        )
+    )
 }

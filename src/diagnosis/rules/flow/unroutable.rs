@@ -1,22 +1,20 @@
 //! Q11: messages are published, but no queue takes them.
 
-use super::clients::{describe, whereabouts};
-use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use super::clients::{labels, whereabouts};
+use crate::causes::cause::{Cause, WithStep};
+use crate::facts::{Fact, RouteFact};
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_forecast::routing::route_trace;
 use rmqtop_model::definitions::catalog::exchange_name;
 use rmqtop_model::metrics::flow::{self, UNROUTABLE_SPAN};
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
-    ConsumingClient, ExchangeFlow, FlowReport, IntoTree, Model, Moment, Policy, PolicyPattern,
-    Resource, Rmqtop, SourceKind, Subject, Target, Thing, Unrouted, VhostName,
+    ConsumingClient, ExchangeFlow, FlowReport, Model, Moment, Policy, PolicyPattern, Resource,
+    Rmqtop, SourceKind, Subject, Target, Thing, Unrouted, VhostName,
 };
 use rmqtop_runbooks::{Advice, Runbook, advice};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -82,7 +80,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let vhost = vhost.or(hidden.first().map(|(vhost, _)| *vhost));
         let own = vhost.and_then(|vhost| flow.unrouted.get(vhost));
         if let Some(quiet) = flow.totals.routed_for(own) {
-            finding.title = format!("{}, but none for {}", finding.title, age(quiet.length));
+            finding.title = RouteFact::RoutedAgain {
+                fact: Box::new(finding.title.clone()),
+                quiet: quiet.length,
+            }
+            .into();
             if quiet.ends_steady_loss {
                 finding.severity = Severity::Info;
                 finding.drop_steps();
@@ -106,22 +108,21 @@ fn of_unknown_exchange(
             .map(|(_, own)| own.messages.increase_within(span))
             .sum::<u64>()
     };
-    let (lost, place) = if hidden.is_empty() {
-        (all, String::new())
+    let lost = if hidden.is_empty() {
+        all
     } else {
-        let names = some(hidden.iter().map(|(vhost, _)| vhost));
-        (within(UNROUTABLE_SPAN), format!(" in vhost {names}"))
+        within(UNROUTABLE_SPAN)
     };
     let severity = if within(EXCHANGES_LAG) == lost || (lost <= 2 && !hidden.is_empty()) {
         Severity::Info
     } else {
         Severity::Warning
     };
-    let title = format!(
-        "{}{place} reached no queue in the last 5 minutes",
-        count(lost, "message")
-    );
     let vhosts: Vec<_> = hidden.iter().map(|(vhost, _)| *vhost).collect();
+    let title = RouteFact::Unroutable {
+        messages: lost,
+        vhosts: vhosts.iter().copied().cloned().collect(),
+    };
     let senders = publishers(model, &flow.unrouted_by, None, &vhosts, now);
     let command = Rmqtop::List("publishers --faults");
     let is_restricted = model
@@ -136,11 +137,8 @@ fn of_unknown_exchange(
     let unseen = hidden
         .iter()
         .find(|(vhost, _)| is_restricted && is_unseen(vhost));
-    let rights = unseen.map(|(vhost, _)| {
-        format!(
-            "rmqtop sees no exchange of {vhost}, so it cannot tell whether this is harmless; its \
-             user needs a permission there, and `^$` is enough"
-        )
+    let rights = unseen.map(|&(vhost, _)| RouteFact::HiddenExchanges {
+        vhost: vhost.clone(),
     });
     finding(flow, senders, severity, model.subject(), title)
         .evidence(rights)
@@ -152,15 +150,15 @@ fn of_unknown_exchange(
 }
 
 /// Why the clients of this exchange publish whether or not anybody listens.
-fn habit(exchange: &ExchangeFlow) -> Option<Fact> {
+fn habit(exchange: &ExchangeFlow) -> Option<RouteFact> {
     let name = exchange.name.raw();
     if exchange.is_celery_broadcast() {
-        Some(Fact::CeleryBroadcast)
+        Some(RouteFact::CeleryBroadcast)
     } else if !exchange.publishers.is_empty()
         && exchange.publishers.iter().all(|client| client.is_mqtt)
         && !name.is_empty()
     {
-        Some(Fact::MqttPublishers)
+        Some(RouteFact::MqttPublishers)
     } else {
         None
     }
@@ -216,11 +214,11 @@ fn of_exchange(
         .count()
         * 3;
     let step = step(model, exchange, severity);
-    let title = format!(
-        "{} to the exchange {name} in vhost {} reached no queue in the last 5 minutes",
-        count(lost, "message"),
-        exchange.vhost
-    );
+    let title = RouteFact::UnroutableAt {
+        messages: lost,
+        exchange: name.clone(),
+        vhost: exchange.vhost.clone(),
+    };
     let keys = bound_keys(exchange);
     Some(
         finding(
@@ -249,16 +247,14 @@ fn of_exchange(
 
 fn finding(
     flow: &FlowReport,
-    publishers: Vec<String>,
+    publishers: Vec<Fact>,
     severity: Severity,
     subject: Subject,
-    title: String,
+    title: RouteFact,
 ) -> Finding {
     let (dropped, returned) = flow.totals.unroutable();
     Finding::new(Rule::Q11, severity, subject, title)
-        .evidence([format!(
-            "in the whole cluster: {dropped} dropped, {returned} returned to their publishers"
-        )])
+        .evidence([RouteFact::UnroutedTotals { dropped, returned }])
         .evidence(publishers)
 }
 
@@ -294,7 +290,7 @@ fn publishers(
     exchange: Option<&ExchangeFlow>,
     vhosts: &[&VhostName],
     now: Moment,
-) -> Vec<String> {
+) -> Vec<Fact> {
     let mut counted: BTreeMap<_, Vec<ConsumingClient>> = BTreeMap::new();
     for row in model.publications(now) {
         if let (Target::Nowhere, Some(name), Some(connection)) =
@@ -314,34 +310,27 @@ fn publishers(
             counted.entry((&row.vhost, name)).or_default().push(client);
         }
     }
-    let lines = |place: String, clients: &[ConsumingClient]| {
-        std::iter::once(format!(
-            "{place}, unroutable messages come from {}",
-            describe(model, clients)
-        ))
-        .chain(whereabouts(model, clients))
-    };
+    let mut facts = Vec::new();
     if counted.is_empty() && !suspects.is_empty() {
-        return lines(
-            exchange
-                .map_or("in the whole cluster", |_| "in its vhost")
-                .to_owned(),
-            suspects,
-        )
-        .collect();
+        let clients = labels(model, suspects);
+        let senders = if exchange.is_some() {
+            RouteFact::SendersInVhost { clients }
+        } else {
+            RouteFact::SendersInCluster { clients }
+        };
+        facts.push(senders.into());
+        facts.extend(whereabouts(model, suspects));
     }
-    let exchanges = counted.iter().take(NAMED_EXCHANGES);
-    exchanges
-        .flat_map(|((vhost, name), clients)| {
-            lines(
-                format!(
-                    "at the exchange {} in vhost {vhost}",
-                    exchange_name(name.raw())
-                ),
-                clients,
-            )
-        })
-        .collect()
+    for ((vhost, name), clients) in counted.into_iter().take(NAMED_EXCHANGES) {
+        let senders = RouteFact::SendersAt {
+            exchange: exchange_name(name.raw()),
+            vhost: vhost.clone(),
+            clients: labels(model, &clients),
+        };
+        facts.push(senders.into());
+        facts.extend(whereabouts(model, &clients));
+    }
+    facts
 }
 
 /// Whether the API leaves open which of several clients loses its messages at which exchange.
@@ -356,19 +345,12 @@ pub fn needs_publishers(model: &Model, now: Moment) -> bool {
         > 1
 }
 
-fn bound_keys(exchange: &ExchangeFlow) -> Option<String> {
-    exchange
-        .keys
-        .as_ref()
-        .filter(|keys| keys.is_empty() || exchange.kind != "headers")
-        .map(|keys| {
-            let keys: BTreeSet<String> = keys.iter().map(|key| format!("`{key}`")).into_set();
-            if keys.is_empty() {
-                "it has no binding".to_owned()
-            } else {
-                format!("its bindings have the keys {}", some(keys))
-            }
-        })
+fn bound_keys(exchange: &ExchangeFlow) -> Option<RouteFact> {
+    let keys = exchange.keys.as_ref()?;
+    if keys.is_empty() {
+        return Some(RouteFact::Unbound);
+    }
+    (exchange.kind != "headers").then(|| RouteFact::BoundKeys { keys: keys.clone() })
 }
 
 /// The routes that nobody binds by hand: an alternate exchange from a policy, and a federation link.
@@ -389,7 +371,7 @@ fn lost_route(model: &Model, exchange: &ExchangeFlow, now: Moment) -> Option<Cau
         .filter(|policy| !has_alternate(policy));
     if let Some((winner, hidden)) = winner.zip(policies.find(has_alternate)) {
         return Some(
-            Fact::PolicyOutranked {
+            RouteFact::PolicyOutranked {
                 winner: winner.name.clone(),
                 loser: hidden.name.clone(),
             }
@@ -407,12 +389,10 @@ fn lost_route(model: &Model, exchange: &ExchangeFlow, now: Moment) -> Option<Cau
         .iter()
         .any(|row| row.vhost == exchange.vhost && row.name.0.raw().starts_with(&prefix));
     (is_upstream && exchange.keys.as_ref()?.is_empty()).then(|| {
-        Cause::unexplained("it is the upstream of a federation link, and has no binding").then(
-            advice!(
-                "if the downstream exchange has bindings, restart the link on that cluster ({})",
-                Runbook::LinkRestart.named()
-            ),
-        )
+        Cause::unexplained(RouteFact::UnboundUpstream).then(advice!(
+            "if the downstream exchange has bindings, restart the link on that cluster ({})",
+            Runbook::LinkRestart.named()
+        ))
     })
 }
 
@@ -421,7 +401,7 @@ fn is_rare(exchange: &ExchangeFlow, lost: u64) -> bool {
         || (lost <= 5 && exchange.routed > lost)
 }
 
-fn judge(flow: &FlowReport, exchange: &ExchangeFlow, lost: u64) -> (Severity, Fact) {
+fn judge(flow: &FlowReport, exchange: &ExchangeFlow, lost: u64) -> (Severity, RouteFact) {
     match habit(exchange) {
         Some(habit) => (Severity::Info, habit),
         None if exchange.name.is_empty()
@@ -430,20 +410,20 @@ fn judge(flow: &FlowReport, exchange: &ExchangeFlow, lost: u64) -> (Severity, Fa
                 .get(&exchange.vhost)
                 .is_some_and(|own| own.has_direct_replies) =>
         {
-            (Severity::Info, Fact::DirectReplies)
+            (Severity::Info, RouteFact::DirectReplies)
         }
-        None if exchange.kind == "headers" => (Severity::Warning, Fact::NoHeadersMatch),
+        None if exchange.kind == "headers" => (Severity::Warning, RouteFact::NoHeadersMatch),
         None if exchange.name.is_empty() => (
             if is_rare(exchange, lost) {
                 Severity::Info
             } else {
                 Severity::Warning
             },
-            Fact::NoSuchQueue,
+            RouteFact::NoSuchQueue,
         ),
         None if exchange.keys.as_ref().is_some_and(Vec::is_empty) => {
-            (Severity::Warning, Fact::NoBinding)
+            (Severity::Warning, RouteFact::NoBinding)
         }
-        None => (Severity::Warning, Fact::NoKeyMatches),
+        None => (Severity::Warning, RouteFact::NoKeyMatches),
     }
 }

@@ -5,19 +5,18 @@ mod cause;
 pub(crate) mod door;
 
 use super::{server, vip};
-use crate::causes::cause::{Cause, Evidence, NextStep};
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Cause, Evidence, NextStep, WithStep};
+use crate::facts::haproxy::Rejection;
+use crate::facts::{Fact, HaproxyFact, MemberFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::service_runbook;
 use crate::remedies::remedy::Remedy;
 use crate::rules::broker::member::frozen;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::Shown;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Access, Backend, BalancerReport, BalancerState, FailureKind, Front, HostEntry, HostName, Left,
-    Model, Moment, SourceKind, Subject, UnitState, VipView,
+    Model, Moment, Shown, SourceKind, Subject, UnitState, VipView,
 };
 use rmqtop_runbooks::{Runbook, advice};
 
@@ -88,40 +87,52 @@ pub(crate) fn tells(model: &Model, host: &HostName, now: Moment) -> bool {
     entry.is_some_and(|host| gone(model, host, now).is_some())
 }
 
-/// H1: it is down or hangs, nothing listens on its port, or its host does not answer.
+/// How a load balancer is out: it is down or hangs, nothing listens on its port, or its host does not answer.
+fn outage(
+    model: &Model,
+    entry: &HostEntry,
+    unit: Option<&UnitState>,
+    now: Moment,
+) -> Option<HaproxyFact> {
+    let host = entry.name.clone();
+    let failure = model.page_failure(&host, now);
+    let is_refused = failure.is_some_and(|failure| failure.kind == FailureKind::Refused);
+    let is_vip_open = failure.is_some_and(|failure| failure.vips_open == Some(true));
+    let is_up = unit.is_some_and(UnitState::is_up);
+    let has_ended = matches!(
+        unit,
+        Some(UnitState::Inactive | UnitState::Failed | UnitState::Deactivating)
+    );
+    Some(match model.balancer_state(entry, now) {
+        // If the host has a member, the member's finding reports it.
+        BalancerState::Unreachable if entry.node.is_some() => return None,
+        BalancerState::Unreachable => HaproxyFact::BalancerHostSilent { host },
+        BalancerState::Down if unit == Some(&UnitState::Activating) => {
+            HaproxyFact::HaproxyStarting { host }
+        }
+        BalancerState::Down if is_up => HaproxyFact::HaproxyRefuses { host },
+        BalancerState::Down if has_ended => HaproxyFact::HaproxyStopped { host },
+        BalancerState::Down => HaproxyFact::HaproxyDown { host },
+        // It may listen only on the VIP; S1 reports that its page refuses connections.
+        BalancerState::Unknown if is_vip_open && model.holds_a_vip(&host, now) => return None,
+        BalancerState::Unknown if is_refused && !is_up => HaproxyFact::StatsRefused { host },
+        BalancerState::Unknown if model.balancer_hangs(&host, now) => {
+            HaproxyFact::HaproxyHung { host }
+        }
+        BalancerState::Up | BalancerState::Unknown => return None,
+    })
+}
+
+/// H1.
 fn gone(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
     let name = &host.name;
-    let failure = model.page_failure(name, now);
     let unit = model
         .service(name, now)
         .and_then(|services| services.haproxy.as_ref());
-    let is_refused = failure.is_some_and(|failure| failure.kind == FailureKind::Refused);
+    let fact = Box::new(Fact::from(outage(model, host, unit, now)?));
+    let failure = model.page_failure(name, now);
     let vips_open = failure.and_then(|failure| failure.vips_open);
     let holds = model.holds_a_vip(name, now);
-    let what = match model.balancer_state(host, now) {
-        // If the host has a member, the member's finding reports it.
-        BalancerState::Unreachable if host.node.is_some() => return None,
-        BalancerState::Unreachable => {
-            format!("the load balancer host {name} does not answer")
-        }
-        BalancerState::Down if unit == Some(&UnitState::Activating) => {
-            format!("HAProxy on {name} is starting and accepts no clients yet")
-        }
-        BalancerState::Down if unit.is_some_and(UnitState::is_up) => format!(
-            "HAProxy on {name} accepts no clients: its statistics page and its client port refuse \
-             connections"
-        ),
-        BalancerState::Down => format!("HAProxy is down on {name}"),
-        // It may listen only on the VIP; S1 reports that its page refuses connections.
-        BalancerState::Unknown if holds && vips_open == Some(true) => return None,
-        BalancerState::Unknown if is_refused && !unit.is_some_and(UnitState::is_up) => {
-            format!("nothing listens on the stats endpoint of HAProxy on {name}; it may be down")
-        }
-        BalancerState::Unknown if model.balancer_hangs(name, now) => {
-            format!("HAProxy hangs on {name}")
-        }
-        BalancerState::Up | BalancerState::Unknown => return None,
-    };
     let others = model.inventory.balancers();
     let none_else = !others
         .filter(|(other, _)| other.name != *name)
@@ -135,23 +146,20 @@ fn gone(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
     } else {
         Severity::Warning
     };
-    let why = match (holds, none_else) {
-        (true, _) => ", which holds the VIP",
-        (false, true) => ", and no other load balancer is up",
-        (false, false) if vips_open == Some(false) => ", and the VIP accepts no clients",
-        (false, false) => "",
+    let title: Fact = match (holds, none_else) {
+        (true, _) => HaproxyFact::DownWithVip { fact }.into(),
+        (false, true) => HaproxyFact::DownWithoutRelief { fact }.into(),
+        (false, false) if vips_open == Some(false) => HaproxyFact::DownWithVipShut { fact }.into(),
+        (false, false) => *fact,
     };
-    let finding = Finding::new(
-        Rule::H1,
-        severity,
-        Subject::Balancer(name.clone()),
-        format!("{what}{why}"),
-    )
-    .evidence(unit.map(|unit| {
+    let state = unit.cloned().map(|unit| {
         let keeper = host.services.keeper_of(&host.services.haproxy);
-        format!("{keeper} says {}", unit.word())
-    }))
-    .evidence(failure.map(ToString::to_string));
+        HaproxyFact::HaproxyUnit { keeper, unit }
+    });
+    let failure = failure.cloned();
+    let finding = Finding::new(Rule::H1, severity, Subject::Balancer(name.clone()), title)
+        .evidence(state)
+        .evidence(failure.map(|failure| HaproxyFact::StatsFailure { failure }));
     Some(explained(model, host, finding, unit, now).causes(vip::chain(model, host, now)))
 }
 
@@ -172,7 +180,7 @@ fn explained(
         Some(UnitState::Failed) => {
             let log = host.services.log_of(service);
             let finding = finding
-                .causes([Fact::ServiceFailed { exit: None }])
+                .causes([MemberFact::ServiceFailed { exit: None }])
                 .step(format!("{log} on {name} says why"));
             finding.offers_start(model, host, Front::Haproxy, now)
         }
@@ -180,9 +188,10 @@ fn explained(
             // Container engines do not distinguish a crash from a stop.
             let finding = if host.services.is_container(service) {
                 let log = host.services.log_of(service);
-                finding.causes([Fact::ContainerExited.then(format!("{log} on {name} says why"))])
+                finding
+                    .causes([MemberFact::ContainerExited.then(format!("{log} on {name} says why"))])
             } else {
-                finding.causes([Fact::Stopped { noun: "service" }])
+                finding.causes([MemberFact::Stopped { noun: "service" }])
             };
             finding.offers_start(model, host, Front::Haproxy, now)
         }
@@ -191,18 +200,15 @@ fn explained(
             finding.offers_start(model, host, Front::Haproxy, now)
         }
         _ if model.balancer_hangs(name, now) => {
-            let finding = finding.causes([Cause::unexplained(
-                "it accepts connections, but does not answer",
-            )]);
+            let finding = finding.causes([Cause::unexplained(HaproxyFact::HaproxyMute)]);
             if unit.is_some_and(UnitState::is_missing) {
                 return finding.step(format!("restart it by hand on {name}"));
             }
             if host.access == Access::None {
                 let restart = host.services.ordering(service, "restart");
                 // Only its runtime socket still answers then.
-                let full = "it looks the same if the `maxconn` of its `global` section is reached";
                 return finding
-                    .evidence([full.to_owned()])
+                    .evidence([HaproxyFact::HungOrFull])
                     .step(format!("{restart} on {name}"));
             }
             finding.answered_by(service_runbook(host, Front::Haproxy, "restart"))
@@ -236,15 +242,16 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
     } else {
         Severity::Critical
     };
-    let wanted = declared.unwrap_or("with servers that match the nodes");
-    let title = format!("HAProxy on {name} has no backend {wanted}");
+    let title = HaproxyFact::BackendMissing {
+        host: name.clone(),
+        declared: declared.map(str::to_owned),
+    };
     let known = if report.backends.is_empty() {
-        "it has no backend at all".to_owned()
+        HaproxyFact::NoBackends
     } else {
-        format!(
-            "its backends: {}",
-            and(report.backends.iter().map(|b| &b.name))
-        )
+        let all = report.backends.iter();
+        let names = all.map(|backend| backend.name.clone()).collect();
+        HaproxyFact::Backends { names }
     };
     let finding =
         Finding::new(Rule::H2, severity, Subject::Balancer(name.clone()), title).evidence([known]);
@@ -253,7 +260,7 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
         return Some(finding.answered_by(Remedy::for_subject(Runbook::LbDeploy)));
     }
     Some(match (declared, names.as_slice()) {
-        (Some(_), [_, ..]) => finding.causes([Fact::UnknownBackend {
+        (Some(_), [_, ..]) => finding.causes([HaproxyFact::UnknownBackend {
             backends: names.clone(),
         }]),
         (Some(_), []) => finding.evidence([Evidence::NoCause(NextStep::Manual(advice!(
@@ -262,15 +269,6 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
         )))]),
         (None, _) => finding,
     })
-}
-
-/// The evidence line for a backend that is matched to the brokers only by server names.
-pub(crate) fn guess(backend: &Backend) -> String {
-    format!(
-        "{} is matched to the nodes only by server names; set `backend` in your configuration to \
-         be sure",
-        backend.name
-    )
 }
 
 /// The subject of D4: the backend if the brokers have several, otherwise the load balancer.
@@ -347,7 +345,9 @@ fn relieved(
     let is_open = finding.severity == Severity::Critical && host.access != Access::None;
     match other.filter(|_| is_open) {
         Some(other) => finding
-            .evidence([format!("HAProxy on {other} has servers")])
+            .evidence([HaproxyFact::StandbyHasServers {
+                host: other.clone(),
+            }])
             .answered_by(Runbook::VipMove.command().option("to", other)),
         None => Finding {
             runbook: server::way_in(model, &host.name, backend, now),
@@ -365,7 +365,48 @@ fn is_reserve(model: &Model, on: &HostName, now: Moment) -> bool {
     !vips.is_empty() && vips.iter().all(is_elsewhere)
 }
 
-/// D4: HAProxy's own verdict on its backend.
+/// HAProxy's own verdict on its backend, unless that has a server left.
+fn verdict(
+    model: &Model,
+    host: HostName,
+    report: &BalancerReport,
+    backend: &Backend,
+    now: Moment,
+) -> Option<(Severity, HaproxyFact)> {
+    let left = report.left(backend);
+    let has_none = backend.servers.is_empty() && !report.may_lack_servers(backend.name.raw());
+    let (gravity, rejection) = if is_reserve(model, &host, now) {
+        (Severity::Warning, Rejection::AfterFailover)
+    } else {
+        (Severity::Critical, Rejection::Now)
+    };
+    let backend = backend.name.clone();
+    Some(match left {
+        Left::Some => return None,
+        Left::None if has_none => (
+            gravity,
+            HaproxyFact::BackendEmpty {
+                host,
+                backend,
+                rejection,
+            },
+        ),
+        Left::None => (
+            gravity,
+            HaproxyFact::NoServerLeft {
+                host,
+                backend,
+                rejection,
+            },
+        ),
+        Left::Unknown => (
+            Severity::Unknown,
+            HaproxyFact::ServersLeftUnknown { host, backend },
+        ),
+    })
+}
+
+/// D4.
 fn empty(
     model: &Model,
     host: &HostEntry,
@@ -373,41 +414,31 @@ fn empty(
     backend: &Backend,
     now: Moment,
 ) -> Option<Finding> {
-    let (on, name) = (&host.name, &backend.name);
-    let all_read = !report.may_lack_servers(name.raw());
-    let (gravity, clients) = if is_reserve(model, on, now) {
-        let then = "clients would be turned away if it held the VIP";
-        (Severity::Warning, then)
-    } else {
-        (Severity::Critical, "clients are turned away")
-    };
-    let (severity, title) = match report.left(backend) {
-        Left::Some => return None,
-        Left::None if backend.servers.is_empty() && all_read => (
-            gravity,
-            format!("backend {name} of HAProxy on {on} has no server: {clients}"),
-        ),
-        Left::None => (
-            gravity,
-            format!("HAProxy on {on} has no server left for {name}: {clients}"),
-        ),
-        Left::Unknown => (
-            Severity::Unknown,
-            format!("whether HAProxy on {on} has a server left for {name} is not known"),
-        ),
-    };
-    let own = [
-        (!backend.status.is_empty()).then(|| format!("BACKEND says {}", backend.status)),
-        backend.active.map(|n| format!("act {n}")),
-        backend.backup.map(|n| format!("bck {n}")),
-        backend.weight.map(|n| format!("weight {n}")),
-    ];
-    let own: Vec<String> = own.into_iter().flatten().collect();
-    let lines = backend.servers.iter().map(|server| {
-        let by = server.kept_out_by();
-        let by = by.map_or_else(String::new, |by| format!(", {by}"));
-        format!("{} is {}{by}", server.name, server.state())
+    let on = &host.name;
+    let (severity, title) = verdict(model, on.clone(), report, backend, now)?;
+    let has_figures = !backend.status.is_empty()
+        || backend
+            .active
+            .or(backend.backup)
+            .or(backend.weight)
+            .is_some();
+    let figures = has_figures.then(|| HaproxyFact::BackendFigures {
+        status: backend.status.clone(),
+        active: backend.active,
+        backup: backend.backup,
+        weight: backend.weight,
     });
+    let lines = backend
+        .servers
+        .iter()
+        .map(|server| HaproxyFact::ServerState {
+            server: Box::new(server.clone()),
+        });
+    let guess = model
+        .is_guessed(on, backend)
+        .then(|| HaproxyFact::BackendGuessed {
+            backend: backend.name.clone(),
+        });
     let subject = subject_of(model, host, report, backend);
     let away = backend.servers.iter().all(|server| {
         let behind = model.member_behind(on, server);
@@ -419,10 +450,7 @@ fn empty(
     } else {
         finding
     };
-    let finding = finding
-        .evidence(lines)
-        .evidence((!own.is_empty()).then(|| own.join(", ")))
-        .evidence(model.is_guessed(on, backend).then(|| guess(backend)));
+    let finding = finding.evidence(lines).evidence(figures).evidence(guess);
     let finding = relieved(model, host, backend, finding, now);
     let causes = cause::of_none_left(model, host, backend, now);
     Some(if causes.is_empty() && severity != Severity::Unknown {

@@ -9,17 +9,18 @@ pub(crate) mod trip;
 
 use super::balancer;
 use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::facts::vip::ClientEndpoint;
+use crate::facts::{SourceFact, VipFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{self, Check, Severity};
 use crate::rules::broker::vhost;
 use crate::rules::{Rule, certificate, define_check};
-use rmqtop_model::text::words::{and, some};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
     CanaryPath, Entrance, FailureKind, Greeting, HostEntry, HostName, Liveness, Model, Moment,
-    SourceFailure, SourceId, SourceKind, Subject, VipVerdict, VipView,
+    Shown, SourceFailure, SourceId, SourceKind, Subject, VipVerdict, VipView,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub(crate) const CHECK: Check = define_check! {
     look: check,
@@ -156,36 +157,43 @@ pub(crate) fn is_spared(model: &Model, host: &HostName, now: Moment) -> bool {
     served.count() == vips.len() || model.carries_clients(host, now) == Some(false)
 }
 
-/// Describes the paths on which a broker answers.
-fn answering(model: &Model, now: Moment) -> Vec<(CanaryPath, String)> {
+/// The paths on which a broker answers.
+fn answering(model: &Model, now: Moment) -> Vec<(CanaryPath, ClientEndpoint)> {
     ways(model)
         .filter(|(way, _)| model.greeting(way, now).is_some_and(Greeting::is_answered))
         .collect()
 }
 
 /// Every path that clients can take.
-pub(crate) fn ways(model: &Model) -> impl Iterator<Item = (CanaryPath, String)> {
+pub(crate) fn ways(model: &Model) -> impl Iterator<Item = (CanaryPath, ClientEndpoint)> {
     let inventory = &model.inventory;
     let vips = inventory.vips.iter();
-    let vips = vips.map(|vip| (CanaryPath::Vip(*vip), format!("the VIP {vip}")));
+    let vips = vips.map(|vip| (CanaryPath::Vip(*vip), ClientEndpoint::Vip(*vip)));
     let balancers = inventory.balancers().map(|(host, _)| {
         let name = &host.name;
         (
             CanaryPath::Balancer(name.clone()),
-            format!("HAProxy on {name}"),
+            ClientEndpoint::Balancer(name.clone()),
         )
     });
     let nodes = inventory.nodes();
-    let nodes = nodes.map(|(host, node)| (CanaryPath::Broker(host.name.clone()), node.to_string()));
+    let nodes = nodes.map(|(host, node)| {
+        (
+            CanaryPath::Broker(host.name.clone()),
+            ClientEndpoint::Broker(node.clone()),
+        )
+    });
     vips.chain(balancers).chain(nodes)
 }
 
-/// Where a broker answers, as evidence.
-fn elsewhere(others: &[(CanaryPath, String)]) -> String {
-    format!(
-        "a broker answers at {}",
-        and(others.iter().map(|(_, at)| at))
-    )
+/// How a path fails, and where a broker answers.
+fn comparison(failure: &SourceFailure, others: Vec<(CanaryPath, ClientEndpoint)>) -> [VipFact; 2] {
+    let failure = failure.clone();
+    let at = others.into_iter().map(|(_, at)| at).collect();
+    [
+        VipFact::HandshakeFailure { failure },
+        VipFact::BrokerAnswers { at },
+    ]
 }
 
 /// D19: no broker answers at the VIP, but one does at another address.
@@ -219,10 +227,11 @@ fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     } else {
         Severity::Critical
     };
-    let title =
-        format!("clients cannot connect through the VIP {address}, though a broker answers");
+    let title = VipFact::PathFails {
+        through: ClientEndpoint::Vip(address),
+    };
     let finding = Finding::new(Rule::D19, severity, Subject::Vip(address), title)
-        .evidence([failure.to_string(), elsewhere(&others)])
+        .evidence(comparison(failure, others))
         .follows(
             root.map(|(rule, subject)| Root::new(rule, subject))
                 .or_else(|| by_member(model, &own, failure, now)),
@@ -241,16 +250,16 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<Cause> {
         holders => and(holders),
     };
     let cause = if failure.kind == FailureKind::Refused {
-        Cause::unexplained("the connection is refused").then(format!(
+        Cause::unexplained(VipFact::ConnectionRefused).then(format!(
             "compare the `bind` lines of HAProxy on {holder} with {address} and `amqp_port`"
         ))
     } else if failure.kind.suggests_host_dead() {
-        Cause::unexplained("the connection gets no answer").then(format!(
+        Cause::unexplained(VipFact::ConnectionUnanswered).then(format!(
             "`ip neigh show {address}` here should name the MAC address of {holder}; if it does, \
              look at the firewalls"
         ))
     } else {
-        Cause::unexplained("the port accepts, but no handshake follows")
+        Cause::unexplained(VipFact::NoHandshake)
     };
     vec![cause]
 }
@@ -269,10 +278,11 @@ fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> 
     } else {
         Severity::Critical
     };
-    let title =
-        format!("clients cannot connect through HAProxy on {name}, though a broker answers");
+    let title = VipFact::PathFails {
+        through: ClientEndpoint::Balancer(name.clone()),
+    };
     let finding = Finding::new(Rule::D20, severity, Subject::Balancer(name.clone()), title)
-        .evidence([failure.to_string(), elsewhere(&others)]);
+        .evidence(comparison(failure, others));
     let root = balancer::fault(model, host, now).or_else(|| {
         let is_silent = model.liveness(name, now) == Liveness::Silent;
         host.node.as_ref().filter(|_| is_silent).map(Root::member)
@@ -319,14 +329,14 @@ fn is_at_vip(model: &Model, host: &HostEntry, now: Moment) -> bool {
 
 fn cause_at_balancer(kind: FailureKind) -> Option<Cause> {
     Some(if kind == FailureKind::Refused {
-        Cause::unexplained("the connection is refused")
+        Cause::unexplained(VipFact::ConnectionRefused)
             .then("compare its `bind` lines with `amqp_port`")
     } else if kind == FailureKind::Mute {
-        Cause::unexplained("new clients wait")
+        Cause::unexplained(VipFact::ConnectionWaits)
     } else if kind == FailureKind::Lost {
-        Cause::unexplained("the connection is closed at once")
+        Cause::unexplained(VipFact::ConnectionClosed)
     } else if kind.suggests_host_dead() {
-        Cause::unexplained("the connection gets no answer")
+        Cause::unexplained(VipFact::ConnectionUnanswered)
     } else {
         return None;
     })
@@ -342,27 +352,24 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
             Greeting::Served(_) | Greeting::Failed(_) => None,
         })
         .collect();
-    let words = [
-        (
-            FailureKind::Unauthorized,
-            "the brokers refuse the canary's user or password",
-        ),
-        (
-            FailureKind::Forbidden,
-            "the canary's user has no access to its virtual host",
-        ),
-        (FailureKind::Tls, "TLS fails for the canary"),
-    ];
+    if failures.is_empty() {
+        return None;
+    }
     let has = |kind| failures.iter().any(|failure| failure.kind == kind);
     let is_gone = |it: &&SourceFailure| {
         it.kind == FailureKind::Forbidden && it.message.as_str().ends_with(" not found")
     };
     let is_gone = failures.iter().any(is_gone);
-    let title = match words.iter().find(|(kind, _)| has(*kind)) {
-        _ if is_gone => "the canary's virtual host does not exist",
-        Some((_, words)) => *words,
-        None if failures.is_empty() => return None,
-        None => "the canary cannot log in: its password or a file cannot be read",
+    let title = if is_gone {
+        VipFact::CanaryVhostMissing
+    } else if has(FailureKind::Unauthorized) {
+        VipFact::CanaryUnauthorized
+    } else if has(FailureKind::Forbidden) {
+        VipFact::CanaryForbidden
+    } else if has(FailureKind::Tls) {
+        VipFact::CanaryTlsFails
+    } else {
+        VipFact::CanarySecretUnread
     };
     // If no member is visible, report unknown instead of a warning, as the other checks do.
     let severity = if findings::is_blind(model, now) {
@@ -380,31 +387,26 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
             finding.step("correct the canary's `vhost`, or declare it again if it was deleted"),
         );
     }
-    Some(finding.causes([Fact::CanaryMisconfigured {
+    Some(finding.causes([SourceFact::CanaryMisconfigured {
         cluster: model.inventory.cluster.clone(),
     }]))
 }
 
 /// One line per failure reason, listing where it occurred.
-fn by_reason(failures: &[&SourceFailure]) -> Vec<String> {
-    let mut places: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for failure in failures {
-        let (place, reason) = failure.message.place_and_words();
-        places.entry(reason).or_default().insert(place);
+fn by_reason(failures: &[&SourceFailure]) -> Vec<VipFact> {
+    let mut reasons: BTreeMap<&str, Vec<Shown>> = BTreeMap::new();
+    for SourceFailure { message, .. } in failures {
+        let (_, reason) = message.place_and_words();
+        reasons.entry(reason).or_default().push(message.clone());
     }
-    let line = |(reason, places): (&str, BTreeSet<&str>)| {
-        let places = some(places.into_iter().filter(|place| !place.is_empty()));
-        if places.is_empty() {
-            reason.to_owned()
-        } else {
-            format!("{places}: {reason}")
-        }
-    };
-    places.into_iter().map(line).collect()
+    reasons
+        .into_values()
+        .map(|messages| VipFact::HandshakeFailures { messages })
+        .collect()
 }
 
 /// The failures, if no path leads to a broker and this machine is not to blame.
-pub(super) fn outage(model: &Model, now: Moment) -> Option<Vec<String>> {
+pub(super) fn outage(model: &Model, now: Moment) -> Option<Vec<VipFact>> {
     let tried: Vec<CanaryPath> = ways(model)
         .map(|(way, _)| way)
         .filter(|way| model.greeting(way, now).is_some())

@@ -1,15 +1,13 @@
 //! Owns how clients reach the members: D13 (a member that was down has hardly any clients, because
 //! they reconnected elsewhere and stayed there) and D14 (some clients bypass the load balancers).
 
-use crate::causes::fact::Fact;
+use crate::facts::HaproxyFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::clients::identity;
-use rmqtop_model::text::words::{and, count, some};
-use rmqtop_model::{ConnectionRow, IntoTree, Model, Moment, Route, Shown, SourceKind, Subject};
+use rmqtop_model::{ConnectionRow, IntoTree, Model, Moment, Route, SourceKind, Subject};
 use rmqtop_runbooks::Runbook;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -58,16 +56,13 @@ fn uneven(model: &Model, now: Moment) -> Option<Finding> {
         if shares.total() < LEAST || lonely.is_empty() || shares.crowded().is_empty() {
             return None;
         }
-        let title = format!("hardly any client uses {}", and(lonely));
-        let cause = "load balancers spread new connections only; those that moved while it was \
-                     down stay where they are";
-        let finding = Finding::new(Rule::D13, Severity::Info, model.subject(), title);
-        let finding = finding.evidence([format!("connections: {}", shares.words())]);
-        Some(
-            finding
-                .evidence([cause.to_string()])
-                .answered_by(Runbook::ClientsRebalance),
-        )
+        let nodes = lonely.into_iter().cloned().collect();
+        let title = HaproxyFact::MembersUnused { nodes };
+        let finding = Finding::new(Rule::D13, Severity::Info, model.subject(), title).evidence([
+            HaproxyFact::ConnectionShares { shares },
+            HaproxyFact::MovedClientsStay,
+        ]);
+        Some(finding.answered_by(Runbook::ClientsRebalance))
     })
 }
 
@@ -84,34 +79,37 @@ fn past_the_balancers(model: &Model, now: Moment) -> Vec<Finding> {
         groups.entry(vip).or_default().push(row);
     }
     let found = groups.into_iter().map(|(vip, rows)| {
-        let verb = if rows.len() == 1 { "is" } else { "are" };
-        let clients = format!("{} {verb}", count(rows.len(), "client"));
         let finding = if let Some(vip) = vip {
-            at_vip(model, vip, &clients, &rows)
+            at_vip(model, vip, &rows)
         } else {
-            let title = format!("{clients} bypassing the load balancers");
+            let title = HaproxyFact::Bypassing {
+                clients: rows.len(),
+            };
             Finding::new(Rule::D14, Severity::Info, model.subject(), title)
         };
-        let machines = identity::addresses(rows.iter().map(|row| model.identity_of(row).origin));
+        let origins = rows.iter().filter_map(|row| model.identity_of(row).origin);
+        let machines = origins.into_set();
         finding
             .evidence([by_user(&rows)])
-            .evidence(machines.map(|machines| format!("connected from {machines}")))
+            .evidence((!machines.is_empty()).then_some(HaproxyFact::BypassingMachines { machines }))
     });
     found.collect()
 }
 
 /// Clients of a broker's own port on the VIP. They look protected, but the VIP follows HAProxy and
 /// stays with a broker that has stopped.
-fn at_vip(model: &Model, vip: IpAddr, clients: &str, rows: &[&ConnectionRow]) -> Finding {
+fn at_vip(model: &Model, vip: IpAddr, rows: &[&ConnectionRow]) -> Finding {
     let ports = rows.iter().filter_map(|row| Some(row.ends?.broker.port()));
-    let ports: BTreeSet<u16> = ports.into_set();
-    let word = if ports.len() == 1 { "port" } else { "ports" };
-    let ports = format!("{word} {}", and(ports));
-    let title = format!("{clients} bypassing HAProxy on {ports} of the VIP {vip}");
+    let ports = Vec::from_iter(ports.into_set());
+    let title = HaproxyFact::BypassingAtVip {
+        clients: rows.len(),
+        ports: ports.clone(),
+        vip,
+    };
     let right = model.inventory.amqp_port;
     let right = right.map_or_else(|| "the port".to_owned(), |port| format!("port {port}"));
     let mut finding = Finding::new(Rule::D14, Severity::Warning, Subject::Vip(vip), title)
-        .causes([Fact::BrokerAnswersAtVip { ports }])
+        .causes([HaproxyFact::BrokerAnswersAtVip { ports }])
         .step(format!(
             "give these clients {right} of HAProxy; or bind each broker to its own address \
              (`listeners.tcp.1 = ADDRESS:PORT`) and HAProxy to that port on the VIP"
@@ -122,12 +120,10 @@ fn at_vip(model: &Model, vip: IpAddr, clients: &str, rows: &[&ConnectionRow]) ->
     finding
 }
 
-fn by_user(rows: &[&ConnectionRow]) -> String {
-    let mut users: BTreeMap<&str, u64> = BTreeMap::new();
+fn by_user(rows: &[&ConnectionRow]) -> HaproxyFact {
+    let mut connections = BTreeMap::new();
     for row in rows {
-        let user = row.user.as_ref().map_or("an unknown user", Shown::as_str);
-        *users.entry(user).or_default() += 1;
+        *connections.entry(row.user.clone()).or_default() += 1;
     }
-    let users = some(users.iter().map(|(user, count)| format!("{user} {count}")));
-    format!("by user: {users}")
+    HaproxyFact::BypassingUsers { connections }
 }

@@ -1,14 +1,14 @@
 //! H11: a server passes HAProxy's check, but no broker answers there. Also decides when the servers are greeted, which
 //! the brokers log: after a reload, when their ports differ, and when clients begin to fail.
 
-use crate::causes::fact::Fact;
+use crate::causes::cause::WithStep;
+use crate::facts::HaproxyFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::{Rule, define_check};
 use jiff::Timestamp;
 use rmqtop_model::haproxy::server_mapping::port_of;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Access, ChangeKind, Front, GreetingFault, HostEntry, IntoTree, Model, Moment, NodeState,
     ServerGreeting, SourceKind, Subject,
@@ -93,21 +93,19 @@ fn finding(
         backend: Some(backend.name.clone()),
         name: name.clone(),
     };
-    let title = format!("HAProxy on {on} sends clients to {name}, where no broker answers");
+    let title = HaproxyFact::ServerWithoutBroker {
+        host: on.clone(),
+        server: name.clone(),
+    };
     let step = advice!(
         "correct its `server` line in haproxy.cfg on {on}; then {}",
         next::order(model, host, Front::Haproxy, "reload")
     );
+    let addresses = sound.iter().map(|other| other.address.clone()).collect();
+    let address = greeting.address.clone();
     let finding = Finding::new(Rule::H11, severity, subject, title)
-        .evidence([format!(
-            "a broker answers at {}",
-            and(sound.iter().map(|other| &other.address))
-        )])
-        .causes([Fact::GreetingFailed {
-            address: greeting.address.clone(),
-            fault,
-        }
-        .then(step)]);
+        .evidence([HaproxyFact::GreetingAnswered { addresses }])
+        .causes([HaproxyFact::GreetingFailed { address, fault }.then(step)]);
     Some(finding)
 }
 

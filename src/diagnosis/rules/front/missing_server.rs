@@ -1,10 +1,10 @@
 //! Owns S4: a declared member runs, but a load balancer sends it no clients because it has no
 //! server for it. Not reported if a line of the statistics could not be read.
 
+use crate::facts::HaproxyFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::and;
 use rmqtop_model::{HostName, Model, Moment, NodeState, NodeView, Placed, SourceKind};
 
 pub(crate) const CHECK: Check = define_check! {
@@ -34,38 +34,38 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 }
 
 fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
-    let on = |wanted: Placed| -> Vec<&HostName> {
+    let on = |wanted: Placed| -> Vec<HostName> {
         let all = model.inventory.balancers();
         let found = all.filter(|(host, _)| model.placed(&node.name, host, now) == wanted);
-        found.map(|(host, _)| &host.name).collect()
+        found.map(|(host, _)| host.name.clone()).collect()
     };
     let (mut missing, served) = (on(Placed::Missing), on(Placed::Served));
     let all = model.inventory.balancers().count();
     let is_behind_none = missing.len() == all;
     // A load balancer without any server is reported once, as H2 or D4.
     missing.retain(|host| has_servers(model, host, now));
-    let (strange, where_strange): (Vec<String>, Vec<&HostName>) = on(Placed::Unknown)
+    let (strange, where_strange): (Vec<HaproxyFact>, Vec<HostName>) = on(Placed::Unknown)
         .into_iter()
-        .filter_map(|host| Some((strangers(model, host, now)?, host)))
+        .filter_map(|host| Some((strangers(model, &host, now)?, host)))
         .unzip();
-    let name = &node.name;
+    let name = node.name.clone();
     let title = if missing.is_empty() {
         if strange.is_empty() {
             return None;
         }
-        format!(
-            "{name} runs, but no server of HAProxy on {} could be matched to it",
-            and(where_strange)
-        )
+        HaproxyFact::ServerUnmatched {
+            node: name,
+            hosts: where_strange,
+        }
     } else if is_behind_none {
-        format!("{name} runs, but is not behind any load balancer")
+        HaproxyFact::BehindNoBalancer { node: name }
     } else {
-        format!(
-            "{name} runs, but HAProxy on {} has no server for it",
-            and(&missing)
-        )
+        HaproxyFact::ServerMissing {
+            node: name,
+            hosts: missing,
+        }
     };
-    let there = (!served.is_empty()).then(|| format!("{} has one", and(&served)));
+    let there = (!served.is_empty()).then_some(HaproxyFact::ServerElsewhere { hosts: served });
     Some(
         Finding::new(Rule::S4, Severity::Warning, node.subject(), title)
             .evidence(there)
@@ -82,7 +82,7 @@ fn has_servers(model: &Model, on: &HostName, now: Moment) -> bool {
 }
 
 /// Lists a load balancer's servers that match no declared host, if all servers could be parsed.
-fn strangers(model: &Model, on: &HostName, now: Moment) -> Option<String> {
+fn strangers(model: &Model, on: &HostName, now: Moment) -> Option<HaproxyFact> {
     let host = model.inventory.host(on)?;
     let report = model.balancer(on, now)?;
     let backends = model.broker_backends(host, report);
@@ -93,17 +93,12 @@ fn strangers(model: &Model, on: &HostName, now: Moment) -> Option<String> {
         return None;
     }
     let servers = backends.into_iter().flat_map(|backend| &backend.servers);
-    let names: Vec<String> = servers
+    let servers: Vec<_> = servers
         .filter(|server| model.member_behind(on, server).is_none())
-        .map(|server| match &server.address {
-            Some(address) => format!("{} ({address})", server.name),
-            None => server.name.to_string(),
-        })
+        .map(|server| (server.name.clone(), server.address.clone()))
         .collect();
-    let belong = if names.len() == 1 {
-        "belongs"
-    } else {
-        "belong"
-    };
-    (!names.is_empty()).then(|| format!("on {on}, {} {belong} to no configured host", and(names)))
+    (!servers.is_empty()).then(|| HaproxyFact::StrangeServers {
+        host: on.clone(),
+        servers,
+    })
 }

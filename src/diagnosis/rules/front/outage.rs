@@ -2,12 +2,12 @@
 //! protocol), V4 (the holder of a VIP drops its packets) and D25 (the handshake fails on every path).
 
 use super::canary;
-use crate::causes::fact::Fact;
+use crate::facts::{HaproxyFact, VipFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::{and, some};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Front, HostName, IntoTree, Model, Moment, Reach, SourceKind, Subject, VipView, Without,
 };
@@ -57,9 +57,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 fn dropped(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     let (address, holder) = (vip.address, vip.holders.first()?);
     let keyword = model.drops_vip(holder, address, now)?;
-    let title =
-        format!("{holder} holds the VIP {address}, but drops its packets: clients cannot connect");
-    let cause = Fact::DropsVipPackets { keyword };
+    let title = VipFact::PacketsDropped {
+        holder: holder.clone(),
+        address,
+    };
+    let cause = VipFact::DropsVipPackets { keyword };
     let step = advice!(
         "remove `{keyword}` from keepalived.conf on {}; then {}, and the same on each standby",
         and(model.inventory.vrrp_hosts().map(|it| &it.name)),
@@ -71,54 +73,46 @@ fn dropped(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
         )
     );
     let finding = Finding::new(Rule::V4, Severity::Critical, Subject::Vip(address), title)
-        .evidence([format!("no traffic passes HAProxy on {holder}")]);
+        .evidence([VipFact::NoTraffic {
+            host: holder.clone(),
+        }]);
     Some(finding.causes([cause]).step(step))
 }
 
 fn mismatch(model: &Model, now: Moment) -> Option<Finding> {
     let all = model.header_mismatches(now);
-    let (.., mismatch) = all.first()?;
+    let &(.., mismatch) = all.first()?;
     let hosts: BTreeSet<&HostName> = all.iter().map(|(on, ..)| *on).into_set();
     let is_reserve = hosts
         .iter()
         .all(|host| model.carries_clients(host, now) == Some(false));
-    let (severity, effect) = if is_reserve {
-        (
-            Severity::Warning,
-            format!(
-                "clients would be refused after a failover to {}",
-                and(hosts)
-            ),
-        )
+    let (severity, title) = if is_reserve {
+        let hosts = hosts.into_iter().cloned().collect();
+        let title = HaproxyFact::HeaderStopsFailover { hosts, mismatch };
+        (Severity::Warning, title)
     } else if model
         .reach(&Without::default(), now)
         .iter()
         .all(|it| matches!(it, Reach::Shut(_)))
     {
-        (Severity::Critical, "no client can connect".to_owned())
+        (Severity::Critical, HaproxyFact::HeaderStopsAll { mismatch })
     } else {
-        (Severity::Critical, "some clients cannot connect".to_owned())
-    };
-
-    Some(
-        Finding::new(
-            Rule::H7,
-            severity,
-            model.subject(),
-            format!("{effect}: {mismatch}"),
+        (
+            Severity::Critical,
+            HaproxyFact::HeaderStopsSome { mismatch },
         )
-        .evidence([some(
-            all.iter()
-                .map(|(on, server, _)| format!("{} on {on}", server.name)),
-        )])
-        .causes([Fact::ProxyHeaderMismatch {
-            mismatch: *mismatch,
-        }]),
-    )
+    };
+    let servers = all
+        .iter()
+        .map(|&(on, server, _)| (server.name.clone(), on.clone()))
+        .collect();
+    let finding = Finding::new(Rule::H7, severity, model.subject(), title)
+        .evidence([HaproxyFact::MismatchedServers { servers }]);
+    Some(finding.causes([HaproxyFact::ProxyHeaderMismatch { mismatch }]))
 }
 
 fn everywhere(model: &Model, now: Moment) -> Option<Finding> {
-    let title = "no client can connect: the AMQP handshake fails on every path";
+    let title = VipFact::AllPathsFail;
     let finding = Finding::new(Rule::D25, Severity::Critical, Subject::Clients, title)
         .evidence(canary::outage(model, now)?);
     let root = match model.members().as_slice() {

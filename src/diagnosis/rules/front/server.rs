@@ -11,12 +11,13 @@ pub(crate) use ways::{shut, way_in};
 
 use super::balancer;
 use crate::causes::cause::NextStep;
+use crate::facts::HaproxyFact;
+use crate::facts::haproxy::{Balancers, SetAside};
+use crate::facts::members::state_reasons;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::broker::admission;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Backend, HostName, Model, Moment, NodeName, NodeState, NodeView, ServerRow, ServerStatus,
     ServerUsage, SourceKind, Subject,
@@ -92,6 +93,13 @@ impl Sight<'_> {
     fn usage(&self) -> ServerUsage {
         self.backend.usage(self.server)
     }
+
+    fn fact(&self) -> HaproxyFact {
+        HaproxyFact::ServerChecked {
+            host: self.on.clone(),
+            server: Box::new(self.server.clone()),
+        }
+    }
 }
 
 /// What an operator regards as one server: a member's server on each load balancer, or else the
@@ -123,10 +131,6 @@ impl<'a> ServerViews<'a> {
         sights.filter(is_up).collect()
     }
 
-    fn name(&self) -> String {
-        self.subject.name()
-    }
-
     fn state(&self) -> Option<NodeState> {
         self.node.as_ref().map(|node| node.state)
     }
@@ -149,10 +153,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 }
 
 /// A note to add if these servers may not belong to the brokers.
-fn guessed(model: &Model, seen: &ServerViews<'_>) -> Option<String> {
+fn guessed(model: &Model, seen: &ServerViews<'_>) -> Option<HaproxyFact> {
     let mut sights = seen.sights.iter();
     let sight = sights.find(|sight| model.is_guessed(sight.on, sight.backend))?;
-    Some(balancer::guess(sight.backend))
+    let backend = sight.backend.name.clone();
+    Some(HaproxyFact::BackendGuessed { backend })
 }
 
 /// The first D4 that explains the server, provided that its backend has no server left on any load
@@ -256,16 +261,15 @@ fn still_up(model: &Model, seen: &ServerViews<'_>) -> Option<Finding> {
     if up.is_empty() || is_drained || !cause::was_asked_since(model, node, &up) {
         return None;
     }
-    let title = format!(
-        "{} gets new clients from {} although {} is {}",
-        seen.name(),
-        and(up.iter().map(|sight| sight.on)),
-        node.name,
-        node.state.words()
-    );
+    let title = HaproxyFact::ServerStillUp {
+        server: seen.subject.clone(),
+        hosts: hosts(&up),
+        node: node.name.clone(),
+        state: node.state,
+    };
     let finding = Finding::new(Rule::D3, Severity::Warning, seen.subject.clone(), title)
-        .evidence(node.evidence.iter().cloned())
-        .evidence(up.iter().map(line));
+        .evidence(state_reasons(node))
+        .evidence(up.iter().map(Sight::fact));
     Some(cause::explained(
         finding,
         cause::of_still_up(&up),
@@ -287,29 +291,28 @@ fn unexplained(model: &Model, seen: &ServerViews<'_>, now: Moment) -> Finding {
         .is_some_and(|node| node.draining == Some(true));
     let is_partial = !up.is_empty();
     let rule = if is_partial { Rule::D2 } else { Rule::D1 };
-    let back = seen.node.as_ref();
-    let back = back
-        .filter(|node| !is_drained && !is_cut_off(model, &node.name, now))
-        .and_then(|node| cause::serving_for(model, &node.name, now));
-    let reason = if down.iter().all(is_rising) {
-        Some("its checks pass again".to_owned())
-    } else {
-        let is_new = back.filter(|back| *back < UNNOTICED);
-        is_new.map(|back| format!("the node was seen running again {} ago", age(back)))
+    let finding = |severity, title: HaproxyFact| {
+        Finding::new(rule, severity, seen.subject.clone(), title)
+            .evidence(down.iter().chain(&up).map(Sight::fact))
     };
-    if let Some(reason) = reason {
-        let where_on = where_on(&hosts(&down), model);
-        let title = format!("{} is coming back up on {where_on}: {reason}", seen.name());
-        return Finding::new(rule, Severity::Info, seen.subject.clone(), title)
-            .evidence(down.iter().chain(&up).map(line));
+    let server = seen.subject.clone();
+    let on = balancers(model, &down);
+    if down.iter().all(is_rising) {
+        return finding(Severity::Info, HaproxyFact::ServerRising { server, on });
+    }
+    if let Some(node) = &seen.node
+        && !is_drained
+        && !is_cut_off(model, &node.name, now)
+        && let Some(back) = cause::serving_for(model, &node.name, now)
+        && back < UNNOTICED
+    {
+        let title = HaproxyFact::ServerNodeBack { server, on, back };
+        return finding(Severity::Info, title);
     }
     if !cause::has_answered_since(model, seen.node.as_ref(), &down) {
         let wait =
             NextStep::Wait("wait for the node's next answer, which shows whether it runs".into());
-        let title = down_where(model, seen);
-        return Finding::new(rule, Severity::Warning, seen.subject.clone(), title)
-            .evidence(down.iter().chain(&up).map(line))
-            .step(wait);
+        return finding(Severity::Warning, HaproxyFact::ServerDown { server, on }).step(wait);
     }
     // Losing a backup that is not in use does not affect clients yet.
     let is_spare = down.iter().all(|sight| {
@@ -322,76 +325,56 @@ fn unexplained(model: &Model, seen: &ServerViews<'_>, now: Moment) -> Finding {
     } else {
         Severity::Critical
     };
-    let why = if is_shut && !is_drained {
-        ": the node runs, but its ports are closed"
+    let title = if is_shut && !is_drained {
+        HaproxyFact::ServerDownPortsClosed { server, on }
     } else {
-        ", but the node runs"
+        HaproxyFact::ServerDownNodeRuns { server, on }
     };
-    let finding = Finding::new(
-        rule,
-        severity,
-        seen.subject.clone(),
-        format!("{}{why}", down_where(model, seen)),
-    )
-    .evidence(down.iter().chain(&up).map(line));
     let causes = cause::of_down(model, seen.node.as_ref(), &down, &up);
     let repair = seen.node.as_ref().filter(|_| !is_drained);
     let repair = repair.and_then(|node| repair::step(model, node, &down));
-    cause::explained(finding, causes, &cause::next(&down)).causes(repair)
+    cause::explained(finding(severity, title), causes, &cause::next(&down)).causes(repair)
 }
 
 /// S2.
 fn consequence(model: &Model, seen: &ServerViews<'_>) -> Finding {
     let (down, up) = (seen.with(ServerUsage::Down), seen.up());
+    let title = HaproxyFact::ServerDown {
+        server: seen.subject.clone(),
+        on: balancers(model, &down),
+    };
     // The node's finding offers the runbook.
-    let finding = Finding::new(
-        Rule::S2,
-        Severity::Warning,
-        seen.subject.clone(),
-        down_where(model, seen),
-    )
-    .evidence(down.iter().chain(&up).map(line));
-    let nobodys = "no configured node is behind it";
-    let finding = finding.evidence(seen.node.is_none().then(|| nobodys.to_owned()));
+    let finding = Finding::new(Rule::S2, Severity::Warning, seen.subject.clone(), title)
+        .evidence(down.iter().chain(&up).map(Sight::fact))
+        .evidence(
+            seen.node
+                .is_none()
+                .then_some(HaproxyFact::ServerWithoutNode),
+        );
     let causes = cause::of_down(model, seen.node.as_ref(), &down, &up);
     cause::explained(finding, causes, &cause::next(&down))
 }
 
 /// S3.
 fn aside(model: &Model, seen: &ServerViews<'_>, now: Moment) -> Option<Finding> {
-    let mut ways: Vec<(String, Vec<&HostName>)> = Vec::new();
     let out = seen.with(ServerUsage::Aside);
-    for sight in &out {
-        let way = if model.expected.has_server(&seen.subject)
-            && way_out_of(sight.server) == Some(Setting::Ready)
-        {
-            format!("{}, by a run", sight.server.state())
-        } else {
-            way_out(sight.server)
-        };
-        match ways.iter_mut().find(|(known, _)| *known == way) {
-            Some((_, hosts)) => hosts.push(sight.on),
-            None => ways.push((way, vec![sight.on])),
-        }
+    if out.is_empty() {
+        return None;
     }
-    let name = seen.name();
-    let mut ways = ways.into_iter();
-    let (way, hosts) = ways.next()?;
-    let sends = if hosts.len() == 1 { "sends" } else { "send" };
-    let first = format!(
-        "{} {sends} {name} no new clients ({way})",
-        where_on(&hosts, model)
-    );
-    let others = ways.map(|(way, hosts)| format!(", nor {} ({way})", does(&hosts, model)));
-    let used = seen.with(ServerUsage::Usable);
-    let users: Vec<&HostName> = used.iter().map(|sight| sight.on).collect();
-    let differs = (!users.is_empty()).then(|| {
-        let does = if users.len() == 1 { "does" } else { "do" };
-        format!("; {} {does}", and(users))
-    });
-    let title: String = [first].into_iter().chain(others).chain(differs).collect();
+    let set_aside = |sight: &Sight<'_>| SetAside {
+        on: sight.on.clone(),
+        server: sight.server.clone(),
+        is_by_run: model.expected.has_server(&seen.subject)
+            && way_out_of(sight.server) == Some(Setting::Ready),
+    };
+    let title = HaproxyFact::ServerSetAside {
+        server: seen.subject.clone(),
+        out: out.iter().map(set_aside).collect(),
+        users: hosts(&seen.with(ServerUsage::Usable)),
+        balancers: model.inventory.balancers().count(),
+    };
     let finding = Finding::new(Rule::S3, Severity::Warning, seen.subject.clone(), title)
-        .evidence(out.iter().map(line));
+        .evidence(out.iter().map(Sight::fact));
     let node = seen.node.as_ref();
     if let Some(root) = node.and_then(|it| admission::root(model, &it.name, now)) {
         return Some(finding.follows(root));
@@ -410,73 +393,25 @@ fn aside(model: &Model, seen: &ServerViews<'_>, now: Moment) -> Option<Finding> 
     };
     let may_serve = node.is_some_and(serves);
     Some(if may_serve && out.iter().all(is_settable) {
-        finding.answered_by(Runbook::LbServer.command().word(&name).word("ready"))
+        let name = seen.subject.name();
+        finding.answered_by(Runbook::LbServer.command().word(name).word("ready"))
     } else {
         finding.evidence(out.iter().filter_map(|sight| way_back(*sight)))
     })
 }
 
-fn does(hosts: &[&HostName], model: &Model) -> String {
-    let does = if hosts.len() == 1 { "does" } else { "do" };
-    format!("{does} {}", where_on(hosts, model))
+fn balancers(model: &Model, sights: &[Sight<'_>]) -> Balancers {
+    Balancers {
+        hosts: hosts(sights),
+        total: model.inventory.balancers().count(),
+    }
 }
 
-/// What keeps new clients from a server, and who set it: `weight 0, set by a person or in
-/// haproxy.cfg`.
-fn way_out(server: &ServerRow) -> String {
-    let by = server.kept_out_by().unwrap_or_default();
-    let is_up = matches!(server.status, ServerStatus::Up(_) | ServerStatus::NoCheck);
-    let state = if is_up {
-        "weight 0".to_owned()
-    } else {
-        server.state()
-    };
-    let backup = if server.is_backup() { "backup, " } else { "" };
-    format!("{backup}{state}, {by}")
-}
-
-fn down_where(model: &Model, seen: &ServerViews<'_>) -> String {
-    let hosts = hosts(&seen.with(ServerUsage::Down));
-    format!("{} is DOWN on {}", seen.name(), where_on(&hosts, model))
-}
-
-fn hosts<'a>(sights: &[Sight<'a>]) -> Vec<&'a HostName> {
-    sights.iter().map(|sight| sight.on).collect()
+fn hosts(sights: &[Sight<'_>]) -> Vec<HostName> {
+    sights.iter().map(|sight| sight.on.clone()).collect()
 }
 
 /// Whether some of the checks needed to put it back into use have passed: `DOWN 1/2`.
 fn is_rising(sight: &Sight<'_>) -> bool {
     matches!(sight.server.status, ServerStatus::Down(Some((passed, _))) if passed > 0)
-}
-
-/// The load balancers by name, or "both" or "all" if these are all there are.
-fn where_on(hosts: &[&HostName], model: &Model) -> String {
-    let all = model.inventory.balancers().count();
-    match (hosts.len(), hosts.len() == all) {
-        (2, true) => "both load balancers".to_owned(),
-        (n, true) if n > 2 => format!("all {n} load balancers"),
-        _ => and(hosts),
-    }
-}
-
-fn line(sight: &Sight<'_>) -> String {
-    let server = sight.server;
-    let check = match (&server.check_text, &server.check_status) {
-        (Some(text), Some(code)) if !text.is_empty() => format!(": {text} ({code})"),
-        (_, Some(code)) => format!(": {code}"),
-        _ => String::new(),
-    };
-    // HAProxy counts from the last UP or DOWN, not from an administrator's command.
-    let lasted = server.last_change_s.map(Duration::from_secs).map(age);
-    let since = match (lasted, &server.status) {
-        (None, _) | (_, ServerStatus::Drain(_) | ServerStatus::DrainByAgent) => String::new(),
-        _ if server.weight == Some(0) => String::new(),
-        (Some(s), _) if server.status.is_set_aside() => format!(", not up for {s}"),
-        // In `DOWN 1/2` the latest check has passed, but only just.
-        (Some(s), ServerStatus::Down(Some(_)) | ServerStatus::DownByAgent) => {
-            format!(", down for {s}")
-        }
-        (Some(s), _) => format!(", for {s}"),
-    };
-    format!("{}: {}{check}{since}", sight.on, server.state())
 }

@@ -3,6 +3,7 @@
 //! left to the findings about AMQP.
 
 use super::server::UNNOTICED;
+use crate::facts::HaproxyFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
@@ -11,7 +12,7 @@ use crate::rules::{Rule, define_check};
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
     HostName, IntoTree, Model, Moment, NodeState, NodeView, ServerRow, ServerStatus, ServerUsage,
-    SideServer, SourceKind, Subject, Without,
+    Shown, SideServer, SourceKind, Subject, Without,
 };
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeSet;
@@ -80,16 +81,19 @@ fn misdirected(node: &NodeView<'_>, mut servers: Vec<SideServer<'_>>) -> Option<
     } else {
         Severity::Warning
     };
-    let state = if is_stranger {
-        "not a member"
+    let proxies = proxies(&servers);
+    let title = if is_stranger {
+        HaproxyFact::SideProxyToStranger {
+            proxies,
+            node: node.name.clone(),
+        }
     } else {
-        node.state.words()
+        HaproxyFact::SideProxyToAbsent {
+            proxies,
+            node: node.name.clone(),
+            state: node.state,
+        }
     };
-    let title = format!(
-        "HAProxy sends clients of {} to {}, which is {state}",
-        proxies(&servers),
-        node.name
-    );
     let finding = Finding::new(Rule::H8, severity, node.subject(), title);
     Some(
         finding
@@ -117,13 +121,14 @@ fn shut(model: &Model, on: &HostName, all: &[SideServer<'_>], now: Moment) -> Op
     } else {
         Severity::Warning
     };
-    let title = format!(
-        "HAProxy on {on} lets no client of {} through",
-        proxies(&servers)
-    );
-    let reasons = shut
-        .iter()
-        .map(|proxy| format!("{}: {}", proxy.backend.name, proxy.reach));
+    let title = HaproxyFact::SideProxiesShut {
+        host: on.clone(),
+        proxies: proxies(&servers),
+    };
+    let reasons = shut.iter().map(|proxy| HaproxyFact::SideProxyReach {
+        backend: proxy.backend.name.clone(),
+        reach: proxy.reach.clone(),
+    });
     let finding = Finding::new(Rule::H9, severity, Subject::Balancer(on.clone()), title);
     Some(with_repair(finding.evidence(reasons), servers))
 }
@@ -151,11 +156,10 @@ fn left_out(
     if servers.is_empty() {
         return None;
     }
-    let title = format!(
-        "{} runs, but gets no clients of {}",
-        node.name,
-        proxies(&servers)
-    );
+    let title = HaproxyFact::OutOfSideProxies {
+        node: node.name.clone(),
+        proxies: proxies(&servers),
+    };
     Some(with_repair(
         Finding::new(Rule::H10, Severity::Warning, node.subject(), title),
         servers,
@@ -215,28 +219,15 @@ fn setting(servers: &[SideServer<'_>], state: &str) -> Remedy {
     Remedy::from(Runbook::LbServer.command().word(names).word(state)).or_by_hand(by_hand)
 }
 
-fn proxies(servers: &[SideServer<'_>]) -> String {
-    let names: BTreeSet<_> = servers
-        .iter()
-        .map(|side| &side.known.backend.name)
-        .into_set();
-    and(names)
+fn proxies(servers: &[SideServer<'_>]) -> Vec<Shown> {
+    let names = servers.iter().map(|side| side.known.backend.name.clone());
+    Vec::from_iter(names.into_set())
 }
 
-fn line(SideServer { known, .. }: &SideServer<'_>) -> String {
-    let server = known.server;
-    let check = server
-        .check_text
-        .as_ref()
-        .filter(|_| server.status.is_down());
-    let why = server
-        .kept_out_by()
-        .or_else(|| check.map(ToString::to_string));
-    let why = why.map_or_default(|why| format!(", {why}"));
-    format!(
-        "{}: {} is {}{why}",
-        known.on,
-        known.full_name(),
-        server.state()
-    )
+fn line(SideServer { known, .. }: &SideServer<'_>) -> HaproxyFact {
+    HaproxyFact::SideServerState {
+        host: known.on.clone(),
+        backend: known.backend.name.clone(),
+        server: Box::new(known.server.clone()),
+    }
 }

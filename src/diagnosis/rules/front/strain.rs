@@ -1,14 +1,13 @@
 //! Trouble at a load balancer that still serves: H4 (a server flaps), H5 (it is nearly full) and H6 (its
 //! error counters rise).
 
+use crate::facts::HaproxyFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::restart::recent_start;
 use crate::rules::{Rule, define_check};
 use rmqtop_model::changes::span;
 use rmqtop_model::haproxy::counters::SPAN;
-use rmqtop_model::text::format::{age, rate};
-use rmqtop_model::text::words::count;
 use rmqtop_model::{
     Backend, BalancerReport, Counted, HaproxyCounter, HostName, Model, Moment, Ordered, ServerRow,
     ServerStatus, SourceKind, Subject,
@@ -121,10 +120,8 @@ fn flapping(
         proxy: backend.name.clone(),
         server: name.clone(),
     };
-    let (total, downs) = (
-        totals.of(&counter(Counted::Downs)),
-        history.increase(&counter(Counted::Downs), SPAN, now),
-    );
+    let total = totals.of(&counter(Counted::Downs));
+    let downs = history.increase(&counter(Counted::Downs), SPAN, now);
     let failed = history.increase(
         &counter(Counted::FailedChecks),
         Duration::from_secs(60),
@@ -134,25 +131,26 @@ fn flapping(
     let is_up = matches!(server.status, ServerStatus::Up(_));
 
     let (severity, title) = if downs >= OFTEN {
+        let server = name.clone();
         (
             Severity::Warning,
-            format!("{name} is flapping: it went DOWN {downs} times in five minutes"),
+            HaproxyFact::ServerFlapping { server, downs },
         )
     } else if is_up && downs == 0 && failed >= OFTEN {
+        let server = name.clone();
         (
             Severity::Warning,
-            format!("{name} is UP, but failed {failed} health checks in a minute"),
+            HaproxyFact::ServerFailsChecks { server, failed },
         )
     } else if is_up && changed < SPAN && total >= OFTEN {
+        let server = name.clone();
         (
             Severity::Info,
-            format!("{name} may be flapping: it went DOWN {total} times"),
+            HaproxyFact::ServerOftenDown { server, total },
         )
     } else if is_up && changed < SPAN && total > 0 && !was_away(model, on, server, now) {
-        (
-            Severity::Info,
-            format!("{name} was out of rotation in the last five minutes"),
-        )
+        let server = name.clone();
+        (Severity::Info, HaproxyFact::ServerLatelyDown { server })
     } else {
         return None;
     };
@@ -161,12 +159,12 @@ fn flapping(
         backend: None,
         name: name.clone(),
     };
-    let evidence = format!(
-        "{on}: {} for {}; DOWN {} since HAProxy started",
-        server.state(),
-        age(changed),
-        count(total, "time")
-    );
+    let evidence = HaproxyFact::ServerHistory {
+        host: on.clone(),
+        server: Box::new(server.clone()),
+        lasted: changed,
+        downs: total,
+    };
     Some(Finding::new(Rule::H4, severity, subject, title).evidence([evidence]))
 }
 
@@ -190,9 +188,12 @@ fn crowded(on: &HostName, report: &BalancerReport, backend: &Backend) -> Option<
         .map(|it| (&it.name, it.sessions.zip(it.session_limit)));
     let near = frontends.chain(servers).find_map(|(name, figures)| {
         let (used, limit) = figures.filter(|(used, limit)| *limit > 0 && used * 5 > limit * 4)?;
-        Some(format!(
-            "HAProxy on {on} has {used} of at most {limit} connections at {name}"
-        ))
+        Some(HaproxyFact::NearlyFull {
+            host: on.clone(),
+            place: name.clone(),
+            used,
+            limit,
+        })
     });
     let queued: u64 = backend
         .servers
@@ -200,12 +201,10 @@ fn crowded(on: &HostName, report: &BalancerReport, backend: &Backend) -> Option<
         .filter_map(|it| it.queued)
         .chain(backend.queued)
         .sum();
-    let waiting = (queued > 0).then(|| {
-        format!(
-            "HAProxy on {on} keeps {} waiting for a server of {}",
-            count(queued, "client"),
-            backend.name
-        )
+    let waiting = (queued > 0).then(|| HaproxyFact::ClientsQueued {
+        host: on.clone(),
+        backend: backend.name.clone(),
+        queued,
     });
     Some(Finding::new(
         Rule::H5,
@@ -232,37 +231,28 @@ fn errors(
                 || it.last_change_s > Some(60)
         })
     };
-    let mut lines =
-        model
-            .counter_history
-            .get(on)?
-            .rates(now)
-            .filter_map(|(counter, per_second)| {
-                let HaproxyCounter { proxy, server, .. } = counter;
-                let is_backend = backends.iter().any(|it| it.name == *proxy && is_whole(it));
-                let is_frontend = backends
-                    .iter()
-                    .flat_map(|it| report.entrances(it.name.raw()))
-                    .any(|it| it.name == *proxy);
-                let target = if server.raw() == "BACKEND" {
-                    proxy
-                } else {
-                    server
-                };
-                let (applies, most, what) = match counter.counted {
-                    Counted::ConnectErrors => {
-                        (is_backend, 10.0, format!("fails to connect to {target}"))
-                    }
-                    Counted::Retries => {
-                        (is_backend, 10.0, format!("retries connections to {target}"))
-                    }
-                    Counted::Denied => (is_frontend, 10.0, format!("denies clients at {proxy}")),
-                    Counted::DroppedLogs => (true, 0.0, "drops log lines".to_owned()),
-                    Counted::Downs | Counted::FailedChecks => return None,
-                };
-                (applies && per_second > most)
-                    .then(|| format!("HAProxy on {on} {what}: {}", rate(per_second)))
-            });
+    let rates = model.counter_history.get(on)?.rates(now);
+    let mut lines = rates.filter_map(|(counter, per_second)| {
+        let proxy = &counter.proxy;
+        let mut entrances = backends
+            .iter()
+            .flat_map(|backend| report.entrances(backend.name.raw()));
+        let is_backend = backends
+            .iter()
+            .any(|backend| backend.name == *proxy && is_whole(backend));
+        let is_frontend = entrances.any(|frontend| frontend.name == *proxy);
+        let is_many = match counter.counted {
+            Counted::ConnectErrors | Counted::Retries => is_backend && per_second > 10.0,
+            Counted::Denied => is_frontend && per_second > 10.0,
+            Counted::DroppedLogs => per_second > 0.0,
+            Counted::Downs | Counted::FailedChecks => false,
+        };
+        if is_many {
+            error_rate(on.clone(), counter, per_second)
+        } else {
+            None
+        }
+    });
     Some(
         Finding::new(
             Rule::H6,
@@ -272,6 +262,33 @@ fn errors(
         )
         .evidence(lines),
     )
+}
+
+fn error_rate(host: HostName, counter: &HaproxyCounter, per_second: f64) -> Option<HaproxyFact> {
+    let target = if counter.server.raw() == "BACKEND" {
+        counter.proxy.clone()
+    } else {
+        counter.server.clone()
+    };
+    Some(match counter.counted {
+        Counted::ConnectErrors => HaproxyFact::ConnectErrors {
+            host,
+            target,
+            per_second,
+        },
+        Counted::Retries => HaproxyFact::ConnectRetries {
+            host,
+            target,
+            per_second,
+        },
+        Counted::Denied => HaproxyFact::ClientsDenied {
+            host,
+            frontend: counter.proxy.clone(),
+            per_second,
+        },
+        Counted::DroppedLogs => HaproxyFact::LogsDropped { host, per_second },
+        Counted::Downs | Counted::FailedChecks => return None,
+    })
 }
 
 /// The restart or maintenance of its member is no fault of a server.

@@ -6,15 +6,16 @@ mod causes;
 pub(crate) use causes::chain;
 
 use super::balancer::door;
+use crate::facts::{Fact, VipFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::broker::member::frozen;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::{and, count};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{
-    BalancerState, FailureKind, Front, HostEntry, Liveness, Model, Moment, Reading, SourceKind,
-    Subject, VipVerdict, VipView,
+    BalancerState, FailureKind, Front, HostEntry, Liveness, Model, Moment, Reading, SourceFailure,
+    SourceKind, Subject, VipVerdict, VipView,
 };
 use rmqtop_runbooks::Runbook;
 use std::time::Duration;
@@ -144,56 +145,57 @@ fn asked_since(model: &Model, host: &HostEntry, at: Moment) -> bool {
 
 fn judge(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     let address = vip.address;
-    let finding = |rule, severity, title: String| {
+    let finding = |rule, severity, title: VipFact| {
         Finding::new(rule, severity, Subject::Vip(address), title)
             .case(and(&vip.holders))
-            .evidence(vip.evidence.iter().cloned())
+            .evidence(grounds(vip))
     };
-    let holder = and(&vip.holders);
+    let holders = vip.holders.clone();
     Some(match vip.verdict {
         VipVerdict::Ok => return None,
         VipVerdict::None => match through(model, vip, now) {
-            Through::Served(line) => finding(
+            Through::Served => finding(
                 Rule::D6,
                 Severity::Warning,
-                format!(
-                    "no configured host holds the VIP {address}, yet something serves clients there"
-                ),
+                VipFact::StrangeHolder { address },
             )
-            .evidence([line])
+            .evidence([VipFact::VipHandshake])
             .causes(causes::of_stranger(address)),
             Through::Refused(_)
             | Through::Silent(_)
             | Through::Open
             | Through::Shut
-            | Through::NotTried => finding(
-                Rule::D6,
-                Severity::Critical,
-                format!("no host holds the VIP {address}: clients cannot connect"),
-            )
-            .causes(causes::of_none(model, address, now)),
+            | Through::NotTried => {
+                finding(Rule::D6, Severity::Critical, VipFact::NoHolder { address })
+                    .causes(causes::of_none(model, address, now))
+            }
         },
         VipVerdict::Split => finding(
             Rule::D18,
             Severity::Critical,
-            format!("{holder} hold the VIP {address} at the same time"),
+            VipFact::SeveralHolders { holders, address },
         )
         .causes(causes::of_split(model, vip, now)),
         VipVerdict::NoStandby => finding(
             Rule::V1,
             Severity::Warning,
-            format!("{holder} holds the VIP {address} without a standby"),
+            VipFact::NoStandby { holders, address },
         )
         .causes(causes::of_no_standby(model, vip, now)),
         VipVerdict::WrongHolder => finding(
             Rule::V2,
             Severity::Warning,
-            format!("{holder} holds the VIP {address}, but another host should"),
+            VipFact::WrongHolder { holders, address },
         )
         .causes(causes::of_wrong_holder(model, vip, now)),
         VipVerdict::Unknown => unknown(model, vip, now),
     })
     .map(|finding| answered(model, vip, finding, now).follows(reason(model, vip, now)))
+}
+
+fn grounds(vip: &VipView) -> impl Iterator<Item = VipFact> {
+    let grounds = vip.evidence.iter().cloned();
+    grounds.map(|ground| VipFact::VerdictGround { ground })
 }
 
 /// Offers to bring back the keepalived that is missing.
@@ -217,7 +219,7 @@ fn answered(model: &Model, vip: &VipView, finding: Finding, now: Moment) -> Find
 fn lacks_keepalived(model: &Model, vip: &VipView, now: Moment) -> bool {
     match vip.verdict {
         VipVerdict::NoStandby => true,
-        VipVerdict::None => !matches!(through(model, vip, now), Through::Served(_)),
+        VipVerdict::None => !matches!(through(model, vip, now), Through::Served),
         VipVerdict::Ok | VipVerdict::Split | VipVerdict::WrongHolder | VipVerdict::Unknown => false,
     }
 }
@@ -286,48 +288,43 @@ fn without_ssh(model: &Model, vip: &VipView) -> Option<Root> {
 /// served.
 fn unknown(model: &Model, vip: &VipView, now: Moment) -> Finding {
     let address = vip.address;
-    let holder = and(&vip.holders);
+    let holders = vip.holders.clone();
     let known = if vip.holders.is_empty() {
-        format!("which host holds the VIP {address} is not known")
+        VipFact::HolderUnknown { address }
     } else if vip.unknown.is_empty() {
-        format!("{holder} holds the VIP {address}; whether another could take it over is not known")
+        VipFact::StandbyUnknown { holders, address }
     } else {
-        format!("{holder} holds the VIP {address}; whether another host holds it too is not known")
+        VipFact::SecondHolderUnknown { holders, address }
     };
     let through = through(model, vip, now);
     let is_shut = matches!(through, Through::Shut) && vip.holders.is_empty();
-    let (severity, title, line) = match through {
-        Through::Served(line) if vip.holders.is_empty() => (
-            Severity::Info,
-            format!("{known}; it serves clients"),
-            Some(line),
-        ),
-        Through::Open if vip.holders.is_empty() => (
-            Severity::Info,
-            format!("{known}; it accepts connections"),
-            None,
-        ),
-        Through::Silent(line) => (
+    let fact = Box::new(Fact::from(known.clone()));
+    let (severity, title) = match through {
+        Through::Served if vip.holders.is_empty() => {
+            (Severity::Info, VipFact::UnknownButServing { fact })
+        }
+        Through::Open if vip.holders.is_empty() => {
+            (Severity::Info, VipFact::UnknownButOpen { fact })
+        }
+        Through::Silent(_) => (
             Severity::Critical,
-            format!("nothing answers at the VIP {address}, and {known}"),
-            Some(line),
+            VipFact::UnknownAndSilent { address, fact },
         ),
-        Through::Shut if vip.holders.is_empty() => (
-            Severity::Critical,
-            format!("the VIP {address} accepts no clients; its holder is not known"),
-            None,
-        ),
-        Through::Shut => (
-            Severity::Critical,
-            format!("{holder} holds the VIP {address}, which accepts no clients"),
-            None,
-        ),
-        Through::Served(line) | Through::Refused(line) => (Severity::Unknown, known, Some(line)),
-        Through::Open | Through::NotTried => (Severity::Unknown, known, None),
+        Through::Shut if is_shut => (Severity::Critical, VipFact::UnknownAndShut { address }),
+        Through::Shut => {
+            let holders = vip.holders.clone();
+            (
+                Severity::Critical,
+                VipFact::HeldButShut { holders, address },
+            )
+        }
+        Through::Served | Through::Refused(_) | Through::Open | Through::NotTried => {
+            (Severity::Unknown, known)
+        }
     };
     Finding::new(Rule::V3, severity, Subject::Vip(address), title)
-        .evidence(vip.evidence.iter().cloned())
-        .evidence(line)
+        .evidence(grounds(vip))
+        .evidence(through.handshake())
         .evidence(sessions(model, now))
         .causes(is_shut.then(|| causes::of_shut(model)))
         .causes(causes::of_unknown(model, vip, now))
@@ -335,9 +332,9 @@ fn unknown(model: &Model, vip: &VipView, now: Moment) -> Finding {
 
 /// The result of an AMQP handshake through the address.
 enum Through {
-    Served(String),
-    Refused(String),
-    Silent(String),
+    Served,
+    Refused(SourceFailure),
+    Silent(SourceFailure),
     /// The port accepted a connection; without a canary nothing more is tried.
     Open,
     /// The port did not accept a connection.
@@ -345,12 +342,24 @@ enum Through {
     NotTried,
 }
 
+impl Through {
+    fn handshake(self) -> Option<VipFact> {
+        match self {
+            Self::Served => Some(VipFact::VipHandshake),
+            Self::Refused(failure) | Self::Silent(failure) => {
+                Some(VipFact::VipHandshakeFails { failure })
+            }
+            Self::Open | Self::Shut | Self::NotTried => None,
+        }
+    }
+}
+
 fn through(model: &Model, vip: &VipView, now: Moment) -> Through {
     let Some(target) = model.inventory.canary_of(vip.address) else {
         return Through::NotTried;
     };
     if model.vip_served_at(vip.address, now).is_some() {
-        return Through::Served("an AMQP handshake through it succeeds".to_owned());
+        return Through::Served;
     }
     let status = model.source(SourceKind::Canary, &target);
     let failure = status.and_then(|status| status.failure.as_ref());
@@ -362,7 +371,6 @@ fn through(model: &Model, vip: &VipView, now: Moment) -> Through {
             Some(true) | None => Through::NotTried,
         };
     };
-    let line = format!("an AMQP handshake through it fails: {failure}");
     // If this machine cannot reach anything, the failure proves nothing.
     let reaches_some = model
         .sources
@@ -373,21 +381,21 @@ fn through(model: &Model, vip: &VipView, now: Moment) -> Through {
         FailureKind::Timeout | FailureKind::Mute | FailureKind::Unreachable
     );
     if is_silent && reaches_some {
-        Through::Silent(line)
+        Through::Silent(failure.clone())
     } else {
-        Through::Refused(line)
+        Through::Refused(failure.clone())
     }
 }
 
 /// The session count of each load balancer; those clients arrive through the VIP.
-fn sessions(model: &Model, now: Moment) -> Vec<String> {
+fn sessions(model: &Model, now: Moment) -> Vec<VipFact> {
     let balancers = model.inventory.balancers();
     let counts = balancers.filter_map(|(host, _)| {
         let report = model.balancer(&host.name, now)?;
         let servers = report.backends.iter().flat_map(|backend| &backend.servers);
         let sessions: u64 = servers.filter_map(|server| server.sessions).sum();
-        let sessions = count(sessions, "session");
-        Some(format!("HAProxy on {} has {sessions}", host.name))
+        let host = host.name.clone();
+        Some(VipFact::Sessions { host, sessions })
     });
     counts.collect()
 }

@@ -1,5 +1,6 @@
 //! Owns D17: keepalived advertises a priority that its file does not give it.
 
+use crate::facts::VipFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next::service_runbook;
@@ -24,13 +25,12 @@ pub(crate) const CHECK: Check = define_check! {
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let found = model.adverts.keys().filter_map(|host| {
         let mut vips = model.inventory.vips.iter();
-        let title = vips.find_map(|vip| model.odd_priority(host, *vip, now))?;
-
+        let discrepancy = vips.find_map(|vip| model.odd_priority(host, *vip, now))?;
         let finding = Finding::new(
             Rule::D17,
             Severity::Warning,
             Subject::Host(host.clone()),
-            title,
+            VipFact::OddPriority { discrepancy },
         );
         let reload = service_runbook(model.inventory.host(host)?, Front::Keepalived, "reload");
         Some(finding.answered_by(reload))

@@ -3,7 +3,7 @@
 //! nodes share one finding, however many there are.
 
 use super::damage;
-use crate::causes::fact::Fact;
+use crate::facts::{MemberFact, QueueFact, SourceFact};
 use crate::findings::accepted::capped;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
@@ -13,8 +13,6 @@ use crate::rules::broker::vhost;
 use crate::rules::{Rule, define_check};
 use rmqtop_model::model::freshness_limit;
 use rmqtop_model::queues::{absent, is_unsynchronised, trouble};
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
     Model, Moment, NodeName, NodeState, QueueRow, QueueTrouble, SourceKind, Subject,
 };
@@ -90,14 +88,14 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let gap = gap.filter(|_| page.skipped_rows == 0);
     // S13 reports that other virtual hosts are hidden.
     let gap = gap.filter(|_| model.own_queues(now).is_err());
-    found.extend(gap.map(|gap| unseen(model, &gap)));
+    found.extend(gap.map(|gap| unseen(model, gap)));
     // A list of very many queues may be minutes old.
     let usual = freshness_limit(SourceKind::Queues);
     let old = model
         .queues
         .age(now)
         .filter(|old| page.is_long() || *old > usual);
-    let listed = old.map(|old| format!("the queues were listed {} ago", age(old)));
+    let listed = old.map(|old| QueueFact::OldList { old });
     let dated = found.into_iter().map(|it| it.evidence(listed.clone()));
     dated.collect()
 }
@@ -105,7 +103,9 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 /// Q8.
 fn unsynchronised(model: &Model, rows: &[QueueRow]) -> Vec<Finding> {
     let finding = |row: &QueueRow| {
-        let title = format!("{} has no mirror in sync", row.name);
+        let title = QueueFact::NoMirrorInSync {
+            queue: row.name.clone(),
+        };
         let subject = Subject::queue(&row.vhost, &row.name);
         let finding = Finding::new(Rule::Q8, Severity::Warning, subject, title);
         let answers = [("queue", row.name.0.raw()), ("vhost", row.vhost.0.raw())];
@@ -145,30 +145,25 @@ fn finding(
     now: Moment,
 ) -> Finding {
     let (rule, severity, subject) = queue_group(model, trouble, nodes);
-    let count = match rows.len() {
-        1 => "1 queue".to_owned(),
-        several => format!("{several} queues"),
+    let title = QueueFact::Troubled {
+        queues: rows.len(),
+        trouble: trouble.clone(),
+        nodes: nodes.iter().copied().cloned().collect(),
     };
-    let place = match (trouble, nodes) {
-        (_, []) => String::new(),
-        (QueueTrouble::Stopped(_), nodes) => format!(" on {}", and(nodes)),
-        (_, nodes) => format!(": offline on {}", and(nodes)),
-    };
-    let title = format!("{count} {}{place}", trouble.words());
     let away = nodes.iter().filter_map(|name| {
         let view = model.node(name, now);
         let state = view.state;
         if state == NodeState::Running && view.draining == Some(true) {
-            return Some(Fact::MemberDrained {
+            return Some(MemberFact::MemberDrained {
                 node: (*name).clone(),
             });
         }
-        state.is_away().then(|| Fact::MemberAway {
+        state.is_away().then(|| MemberFact::MemberAway {
             node: (*name).clone(),
             state,
         })
     });
-    let away: Vec<Fact> = away.collect();
+    let away: Vec<MemberFact> = away.collect();
     let follows = !nodes.is_empty() && away.len() == nodes.len();
     let root = match nodes {
         [node] => Root::member(node),
@@ -198,21 +193,18 @@ fn finding(
     damage::explain(finding, model, (trouble, nodes), rows, now)
 }
 
-fn names(rows: &[&QueueRow]) -> String {
-    let mut named: Vec<String> = rows
-        .iter()
-        .take(NAMED)
-        .map(|row| format!("{} in vhost {}", row.name, row.vhost))
-        .collect();
-    let more = rows.len().saturating_sub(NAMED);
-    if more > 0 {
-        named.push(format!("{more} more"));
+fn names(rows: &[&QueueRow]) -> QueueFact {
+    let named = rows.iter().take(NAMED);
+    QueueFact::Affected {
+        queues: named
+            .map(|row| (row.vhost.clone(), row.name.clone()))
+            .collect(),
+        more: rows.len().saturating_sub(NAMED),
     }
-    and(named)
 }
 
-fn unseen(model: &Model, gap: &str) -> Finding {
-    let title = format!("{gap}: the state of any other queues is not known");
+fn unseen(model: &Model, gap: String) -> Finding {
+    let title = QueueFact::IncompleteList { gap };
     let hides = model.queues.last().is_some_and(|page| {
         let read = (page.rows.len() + page.skipped_rows) as u64;
         page.exist.is_some_and(|exist| exist > read)
@@ -225,5 +217,5 @@ fn unseen(model: &Model, gap: &str) -> Finding {
         .last()
         .is_some_and(|user| user.has_any(&["administrator"]));
     Finding::new(Rule::Q3, Severity::Unknown, model.subject(), title)
-        .causes((hides && !sees_all).then_some(Fact::HiddenVhosts))
+        .causes((hides && !sees_all).then_some(SourceFact::HiddenVhosts))
 }

@@ -2,7 +2,7 @@
 //! (damaged replicas that those two do not show).
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::causes::fact::Fact;
+use crate::facts::QueueFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{may_run, on_member};
@@ -11,7 +11,6 @@ use crate::rules::broker::restart::recent_start;
 use crate::rules::{Rule, define_check};
 use rmqtop_forecast::outage::side_effects::qualified;
 use rmqtop_model::queues::trouble;
-use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
     IntoTree, Model, Moment, NodeName, QueueRow, QueueTrouble, QueueType, ReplicaState, SourceKind,
     Subject,
@@ -59,15 +58,18 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .iter()
             .any(|it| it.subject == Subject::Node(node.clone()));
         if !rows.is_empty() && !is_named {
-            let queues = count(rows.len(), "quorum queue");
-            let title = format!("{node} runs, but is an offline member of {queues}");
+            let title = QueueFact::OfflineMember {
+                node: node.clone(),
+                queues: rows.len(),
+            };
             let finding = Finding::new(
                 Rule::Q19,
                 Severity::Warning,
                 Subject::Node(node.clone()),
                 title,
             );
-            let finding = finding.evidence([some(rows.iter().map(|it| &it.name))]);
+            let queues = rows.iter().map(|row| row.name.clone()).collect();
+            let finding = finding.evidence([QueueFact::QueueNames { queues }]);
             found.push(repair(finding, model, node, now));
         }
     }
@@ -88,22 +90,20 @@ fn stuck(model: &Model, now: Moment) -> Vec<Finding> {
             .clone()
             .filter(|it| it.replicas.get(node) == Some(&ReplicaState::Stuck));
         let queues: Vec<_> = own.flat_map(|it| &it.queues).map(qualified).collect();
-        let title = format!(
-            "{node} is behind on {} and is not catching up",
-            count(queues.len(), "quorum queue")
-        );
+        let title = QueueFact::MemberBehind {
+            node: node.clone(),
+            queues: queues.len(),
+        };
         let finding = Finding::new(
             Rule::Q19,
             Severity::Warning,
             Subject::Node(node.clone()),
             title,
         );
-        let cause = Cause::unexplained("it runs, but follows no leader");
-        offer(
-            finding.evidence([some(queues)]).causes([cause]),
-            model,
-            node,
-        )
+        let finding = finding
+            .evidence([QueueFact::QueuesBehind { queues }])
+            .causes([Cause::unexplained(QueueFact::NoLeaderFollowed)]);
+        offer(finding, model, node)
     };
     let running = nodes
         .into_iter()
@@ -149,7 +149,7 @@ pub(super) fn explain(
                 "remove the cause that the log of {node} gives, and then {}",
                 restart
             );
-            return finding.causes([Fact::QueueCrashedTooOften]).step(step);
+            return finding.causes([QueueFact::QueueCrashedTooOften]).step(step);
         }
         return finding.step(NextStep::Wait(advice!(
             "wait for {node} to start them again; if that never comes, remove the cause that \
@@ -191,9 +191,9 @@ fn damage(model: &Model, nodes: &[&NodeName], now: Moment) -> Cause {
     });
     let nodes = nodes.iter().copied().cloned().collect();
     if has_crashed {
-        Fact::ReplicasCrashed { nodes }.into()
+        QueueFact::ReplicasCrashed { nodes }.into()
     } else {
-        Fact::ReplicasStuck { nodes }.into()
+        QueueFact::ReplicasStuck { nodes }.into()
     }
 }
 

@@ -1,12 +1,12 @@
 //! Owns Q20: a migration has begun and not ended. Its marker and its holding queues show that to every machine.
 
 use crate::causes::cause::NextStep;
+use crate::facts::QueueFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::{Rule, define_check};
 use rmqtop_model::queues::migration::is_auxiliary;
-use rmqtop_model::text::words::some;
 use rmqtop_model::{Marker, Model, Moment, QueueRow, Rmqtop, SourceKind, VhostName};
 use rmqtop_runbooks::{Runbook, advice};
 use std::collections::BTreeMap;
@@ -43,11 +43,18 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Finding {
     let markers: Vec<Marker> = rows.iter().filter_map(|it| Marker::of(&it.name)).collect();
     let held = rows.iter().map(|it| &it.name);
-    let held: Vec<_> = held.filter(|it| Marker::of(it).is_none()).collect();
-    let effect = if markers.iter().any(|it| it.pause.is_some()) {
-        "is locking clients out"
+    let held: Vec<_> = held
+        .filter(|it| Marker::of(it).is_none())
+        .cloned()
+        .collect();
+    let title = if markers.iter().any(|marker| marker.pause.is_some()) {
+        QueueFact::MigrationLockout {
+            vhost: vhost.clone(),
+        }
     } else {
-        "is unfinished"
+        QueueFact::MigrationUnfinished {
+            vhost: vhost.clone(),
+        }
     };
     let again = Runbook::QuorumMigrate
         .command()
@@ -75,14 +82,10 @@ fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Finding {
             next
         ))
     };
-    let title = format!("a migration in vhost {vhost} {effect}");
-    let holding = (!held.is_empty()).then(|| format!("messages may wait in {}", some(held)));
+    let holding = (!held.is_empty()).then_some(QueueFact::HoldingQueues { queues: held });
+    let markers = markers.into_iter();
     Finding::new(Rule::Q20, Severity::Critical, model.subject(), title)
-        .evidence(
-            markers
-                .iter()
-                .map(|it| format!("the queue {} marks it", it.queue())),
-        )
+        .evidence(markers.map(|marker| QueueFact::MigrationMarker { marker }))
         .evidence(holding)
         .causes([next])
 }

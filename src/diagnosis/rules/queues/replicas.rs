@@ -3,11 +3,11 @@
 //! Q23 (it counts on a node that is no member) and Q24 (it has no record of some streams).
 
 use crate::causes::cause::NextStep;
+use crate::facts::QueueFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
     Model, Moment, NodeName, NodeState, NodeView, QueueName, QueueRow, QueueType, SourceKind,
     StreamReport, Subject,
@@ -103,7 +103,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             })
     };
     let mut found = report.map_or_else(Vec::new, |report| of_coordinator(model, report, &members));
-    for (rule, replicas, words) in [(Rule::Q9, 2, "two replicas"), (Rule::Q16, 1, "one replica")] {
+    for (rule, replicas) in [(Rule::Q9, 2), (Rule::Q16, 1)] {
         let has_them = |row: &&QueueRow| {
             row.members.len() == replicas && row.online.len() == replicas && members.len() > 2
         };
@@ -113,13 +113,14 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .iter()
             .filter(has_them)
             .filter(|row| !has_grown(row));
-        found.extend(thin(rows, &members).into_iter().map(|(node, names)| {
-            let title = format!(
-                "{} with only {words}: none is on {node}",
-                count(names.len(), "queue")
-            );
-            finding(rule, node, title).evidence([some(names)])
-        }));
+        for (node, queues) in thin(rows, &members) {
+            let title = QueueFact::FewReplicas {
+                queues: queues.len(),
+                replicas,
+                node: node.clone(),
+            };
+            found.push(finding(rule, node, title).evidence([QueueFact::QueueNames { queues }]));
+        }
     }
     found
 }
@@ -128,10 +129,10 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 fn of_coordinator(model: &Model, report: &StreamReport, members: &[&NodeName]) -> Vec<Finding> {
     let orphans = report.orphans();
     if !orphans.is_empty() {
-        let title = format!(
-            "{} cannot be read: the members' stream coordinator has no record of them",
-            count(orphans.len(), "stream")
-        );
+        let title = QueueFact::OrphanedStreams {
+            streams: orphans.len(),
+        };
+        let streams = orphans.into_iter().cloned().collect();
         let step = "do not delete them; the manual has the repair, in recovery.md under \"Unreadable streams\"";
         let draft = Finding::new(
             Rule::Q24,
@@ -141,12 +142,12 @@ fn of_coordinator(model: &Model, report: &StreamReport, members: &[&NodeName]) -
         );
         return vec![
             draft
-                .evidence([some(orphans)])
+                .evidence([QueueFact::StreamNames { streams }])
                 .step(NextStep::Manual(step.into())),
         ];
     }
     let stranger = |node: &NodeName| {
-        let title = format!("{node} is no member, but votes in the stream coordinator");
+        let title = QueueFact::ForeignVoter { node: node.clone() };
         Finding::new(
             Rule::Q23,
             Severity::Warning,
@@ -156,12 +157,9 @@ fn of_coordinator(model: &Model, report: &StreamReport, members: &[&NodeName]) -
         .answered_by(Remedy::for_subject(Runbook::Forget))
     };
     let lost = members.iter().filter(|node| report.has_lost(node));
-    let lost = lost.map(|node| {
-        finding(
-            Rule::Q10,
-            node,
-            format!("the stream coordinator does not run on {node}"),
-        )
+    let lost = lost.map(|&node| {
+        let title = QueueFact::NoCoordinator { node: node.clone() };
+        finding(Rule::Q10, node, title)
     });
     report
         .strangers()
@@ -175,7 +173,7 @@ fn of_coordinator(model: &Model, report: &StreamReport, members: &[&NodeName]) -
 fn thin<'a>(
     pairs: impl Iterator<Item = &'a QueueRow>,
     members: &[&'a NodeName],
-) -> BTreeMap<&'a NodeName, Vec<&'a QueueName>> {
+) -> BTreeMap<&'a NodeName, Vec<QueueName>> {
     let mut thin: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for row in pairs {
         let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
@@ -183,16 +181,14 @@ fn thin<'a>(
             .iter()
             .find(|it| is_raft && !row.members.contains(it))
         {
-            thin.entry(*free).or_default().push(&row.name);
+            thin.entry(*free).or_default().push(row.name.clone());
         }
     }
     thin
 }
 
-fn finding(rule: Rule, node: &NodeName, title: String) -> Finding {
+fn finding(rule: Rule, node: &NodeName, title: QueueFact) -> Finding {
     Finding::new(rule, Severity::Warning, Subject::Node(node.clone()), title)
-        .evidence([
-            "a member gets no replicas by itself: not after a join, a reset or a shrink".to_owned(),
-        ])
+        .evidence([QueueFact::NoAutomaticReplicas])
         .answered_by(Remedy::for_subject(Runbook::QuorumGrow))
 }

@@ -2,13 +2,12 @@
 //! Q18 (no copy survives).
 
 use crate::causes::cause::{Cause, NextStep};
-use crate::causes::fact::Fact;
+use crate::facts::QueueFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next::on_cluster;
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::{and, count, some};
 use rmqtop_model::{Feature, IntoTree, Model, Moment, NodeName, QueueRow, SourceKind, Stranded};
 use rmqtop_runbooks::{Runbook, advice};
 use std::collections::BTreeSet;
@@ -53,21 +52,26 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let rows: Vec<&QueueRow> = page.rows.iter().filter(is_so).collect();
         let gone: BTreeSet<&NodeName> = rows.iter().flat_map(|row| left.missed_by(row)).into_set();
         let first = rows.first()?;
-        let (queues, nodes) = (count(rows.len(), "queue"), and(&gone));
-        let (rule, what, next) = match kind {
+        let gone = gone.into_iter().cloned().collect();
+        let queues = rows.len();
+        let (rule, title, next) = match kind {
             Stranded::Minority => (
                 Rule::Q17,
-                "a majority",
+                QueueFact::NoMajorityLeft { queues, gone },
                 revive(model, &left.missed_by(first), now),
             ),
-            Stranded::NoCopy => (Rule::Q18, "a copy", vec![free(model, first, &rows).into()]),
+            Stranded::NoCopy => (
+                Rule::Q18,
+                QueueFact::NoCopyLeft { queues, gone },
+                vec![free(model, first, &rows).into()],
+            ),
         };
-        let title = format!("{queues} without {what}: the cluster no longer includes {nodes}");
-        let names = rows
-            .iter()
-            .map(|row| format!("{} in vhost {}", row.name, row.vhost));
+        let ids = rows.iter().map(|row| (row.vhost.clone(), row.name.clone()));
+        let names = QueueFact::StrandedQueues {
+            queues: ids.collect(),
+        };
         let finding = Finding::new(rule, Severity::Critical, model.subject(), title);
-        Some(finding.evidence([some(names)]).causes(next))
+        Some(finding.evidence([names]).causes(next))
     };
     [Stranded::Minority, Stranded::NoCopy]
         .into_iter()
@@ -79,7 +83,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 fn revive(model: &Model, gone: &[&NodeName], now: Moment) -> Vec<Cause> {
     let version = model.capability(now).version;
     let old = version.filter(|it| it.is_release() && !it.has(Feature::ForcedQuorum));
-    let Some((version, node)) = old.zip(gone.first()) else {
+    let Some((release, node)) = old.zip(gone.first()) else {
         let step = NextStep::Manual(advice!(
             "{}, once you are sure that those hosts stay off; the \
              queues continue from their surviving replicas, perhaps without the newest messages",
@@ -97,10 +101,7 @@ fn revive(model: &Model, gone: &[&NodeName], now: Moment) -> Vec<Cause> {
         on_cluster(model, Runbook::Rejoin.on(node))
     ));
     vec![
-        Fact::CannotForceMajority {
-            release: version.to_string(),
-        }
-        .into(),
+        QueueFact::CannotForceMajority { release }.into(),
         step.into(),
     ]
 }

@@ -1,10 +1,10 @@
 //! Owns S13: the user has only its own virtual hosts, as at a hosted provider. This is the one place that
 //! says what is hidden; the other checks stay silent about it.
 
+use crate::facts::SourceFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::and;
 use rmqtop_model::{Model, Moment, SourceKind};
 
 pub(crate) const CHECK: Check = define_check! {
@@ -24,20 +24,17 @@ fn check(model: &Model, _now: Moment) -> Vec<Finding> {
     if model.sees_members() {
         return Vec::new();
     }
-    let user = match model.inventory.api.user.as_str() {
-        "" => "the user",
-        name => name,
+    let title = SourceFact::NoMonitoringTag {
+        user: model.inventory.api.user.clone(),
     };
-    let title =
-        format!("nodes, links and other vhosts are hidden: {user} lacks the tag monitoring");
     let limits = &model.inventory.thresholds;
     let unchecked = [
-        limits.memory_percent.map(|_| "`memory_percent`"),
-        limits.connections.map(|_| "`connections`"),
-        limits.skew.map(|_| "`skew`"),
+        limits.memory_percent.map(|_| "memory_percent"),
+        limits.connections.map(|_| "connections"),
+        limits.skew.map(|_| "skew"),
     ];
-    let unchecked: Vec<&str> = unchecked.into_iter().flatten().collect();
-    if unchecked.is_empty() {
+    let keys: Vec<&str> = unchecked.into_iter().flatten().collect();
+    if keys.is_empty() {
         return vec![Finding::new(
             Rule::S13,
             Severity::Info,
@@ -46,6 +43,6 @@ fn check(model: &Model, _now: Moment) -> Vec<Finding> {
         )];
     }
     // A threshold that cannot be checked must not pass.
-    let evidence = format!("so {} in your thresholds cannot be checked", and(unchecked));
+    let evidence = SourceFact::ThresholdsUnchecked { keys };
     vec![Finding::new(Rule::S13, Severity::Unknown, model.subject(), title).evidence([evidence])]
 }

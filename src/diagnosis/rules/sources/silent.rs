@@ -2,8 +2,8 @@
 //! member's state is listed under that member's finding; one that is expected from the
 //! configuration is not reported.
 
-use crate::causes::fact::Fact;
-use crate::causes::fact::failure_meaning;
+use crate::facts::SourceFact;
+use crate::facts::sources::{Endpoint, failure_meaning};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{self, Check, Severity, accepted};
 use crate::rules::broker::member::frozen;
@@ -11,10 +11,10 @@ use crate::rules::broker::{renamed, slow};
 use crate::rules::front::{balancer, canary, server};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::{
-    Access, Demand, FailureKind, HostName, IntoTree, Liveness, Model, Moment, NodeState, Reading,
-    Rmqtop, SourceFailure, SourceId, SourceKind, Subject, System, TlsFault,
+    Access, Demand, FailureKind, HostName, Liveness, Model, Moment, NodeState, Reading,
+    SourceFailure, SourceId, SourceKind, Subject, System, TlsFault,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -117,13 +117,12 @@ pub fn unanswered(model: &Model, now: Moment) -> Option<Finding> {
     if met.is_empty() || !model.expected.is_empty() {
         return None;
     }
-    let lines: BTreeSet<String> = met
-        .iter()
-        .map(|(_, failure)| failure.to_string())
-        .into_set();
-    let title = format!("{} cannot be read", names(&met));
+    let title = SourceFact::SourcesUnread {
+        sources: kinds(&met),
+        host: None,
+    };
     let mut finding =
-        Finding::new(Rule::S1, Severity::Unknown, model.subject(), title).evidence(lines);
+        Finding::new(Rule::S1, Severity::Unknown, model.subject(), title).evidence(messages(&met));
     accepted::mark(model, std::slice::from_mut(&mut finding), now);
     Some(finding)
 }
@@ -210,10 +209,6 @@ fn finding(
     cause: &SharedCause<'_>,
     met: &[(SourceKind, &SourceFailure)],
 ) -> Finding {
-    let lines: BTreeSet<String> = met
-        .iter()
-        .map(|(_, failure)| failure.to_string())
-        .into_set();
     let host = cause.host.map(|host| Subject::Host(host.clone()));
     let subject = host.unwrap_or_else(|| model.subject());
     let mut finding = Finding::new(Rule::S1, severity(cause.kind), subject, title(cause, met));
@@ -221,89 +216,66 @@ fn finding(
     finding.blames_certificate = met.iter().any(|(_, failure)| failure.is_of_lapse());
     finding
         .case(cause.kind)
-        .evidence(lines)
+        .evidence(messages(met))
         // A consequence needs no cause of its own: its root finding is the cause.
         .causes(why(model, cause, met).filter(|_| cause.root.is_none()))
         .follows(cause.root.clone())
 }
 
 /// Names the system and, if known, how it fails.
-fn title(cause: &SharedCause<'_>, met: &[(SourceKind, &SourceFailure)]) -> String {
-    let system = match (cause.system, cause.host) {
+fn title(cause: &SharedCause<'_>, met: &[(SourceKind, &SourceFailure)]) -> SourceFact {
+    let sources = kinds(met);
+    let kind = cause.kind;
+    let host = cause.host.cloned();
+    let is_of_ssh = matches!(
+        kind,
+        FailureKind::Refused | FailureKind::Login | FailureKind::HostKey
+    );
+    let endpoint = match (cause.system, cause.host) {
         (System::Host, None) => return probe_title(met),
-        (System::Api, None) => "the management API".to_owned(),
-        (System::Api, Some(host)) => format!("the management API of {host}"),
-        (System::Haproxy, host) => {
-            let host = host.map_or_else(String::new, |host| format!(" on {host}"));
-            format!("the stats endpoint of HAProxy{host}")
+        (System::Host, Some(host)) if is_of_ssh => {
+            return SourceFact::SshFails { host: host.clone() };
         }
-        (System::Amqp, host) => {
-            let host = host.map_or_else(String::new, |host| format!(" through {host}"));
-            format!("the AMQP handshake{host}")
-        }
-        (System::Broker, host) => {
-            let host = host.map_or_else(String::new, |host| format!(" on {host}"));
-            format!("the AMQP handshake with the broker{host}")
-        }
-        (System::Host, Some(host))
-            if matches!(
-                cause.kind,
-                FailureKind::Refused | FailureKind::Login | FailureKind::HostKey
-            ) =>
-        {
-            return format!("SSH to {host} fails");
-        }
-        (System::Host | System::Node, host) => {
-            let host = host.map_or_else(String::new, |host| format!(" of {host}"));
-            return format!("{}{host} cannot be read", names(met));
-        }
-    };
-    let of_all = |(kind, _): &(SourceKind, &SourceFailure)| *kind != SourceKind::Management;
-    if cause.system == System::Api && !cause.kind.is_of_login() && met.iter().all(of_all) {
+        (System::Host | System::Node, _) => return SourceFact::SourcesUnread { sources, host },
         // The API answers, but requests that involve all members are slow or fail.
-        let host = cause
-            .host
-            .map_or_else(String::new, |host| format!(" from {host}"));
-        return format!("{} cannot be read{host}", names(met));
-    }
-    let own = [
-        (
-            FailureKind::Unauthorized,
-            "refuses the user or the password",
-        ),
-        (FailureKind::Forbidden, "denies this user access"),
-        (FailureKind::Secret, "needs a password"),
-        (FailureKind::Mute, "accepts connections but does not answer"),
-        (
-            FailureKind::Refused,
-            "cannot be read: nothing listens there",
-        ),
-    ];
-    let is_amqp = matches!(cause.system, System::Amqp | System::Broker);
-    match own.iter().find(|(kind, _)| *kind == cause.kind && !is_amqp) {
-        Some((_, does)) => format!("{system} {does}"),
-        None if cause.kind == FailureKind::Tls => format!("TLS to {system} fails"),
-        None if is_amqp => format!("{system} fails"),
-        None => format!("{system} cannot be read"),
+        (System::Api, _) if !kind.is_of_login() && !sources.contains(&SourceKind::Management) => {
+            return SourceFact::ClusterSourcesUnread { sources, host };
+        }
+        (System::Api, _) => Endpoint::Api,
+        (System::Haproxy, _) => Endpoint::Statistics,
+        (System::Amqp, _) => Endpoint::Front,
+        (System::Broker, _) => Endpoint::Broker,
+    };
+    SourceFact::EndpointFails {
+        endpoint,
+        host,
+        kind,
     }
 }
 
-fn probe_title(met: &[(SourceKind, &SourceFailure)]) -> String {
+fn probe_title(met: &[(SourceKind, &SourceFailure)]) -> SourceFact {
     let is_outdated = met
         .iter()
         .all(|(_, failure)| failure.kind == FailureKind::OutdatedProbe);
-    let fault = if is_outdated {
-        "is outdated"
+    if is_outdated {
+        SourceFact::ProbeOutdated
     } else {
-        "does not run"
-    };
-    format!("the probe {fault}, so its host cannot be read")
+        SourceFact::ProbeFails
+    }
 }
 
-/// Lists the sources that cannot be read.
-fn names(met: &[(SourceKind, &SourceFailure)]) -> String {
-    let names: BTreeSet<String> = met.iter().map(|(kind, _)| kind.words()).into_set();
-    names.into_iter().collect::<Vec<_>>().join(", ")
+fn kinds(met: &[(SourceKind, &SourceFailure)]) -> Vec<SourceKind> {
+    met.iter().map(|(kind, _)| *kind).collect()
+}
+
+/// Each message once, in alphabetical order.
+fn messages(met: &[(SourceKind, &SourceFailure)]) -> Vec<SourceFact> {
+    let mut by_message = BTreeMap::new();
+    for (_, failure) in met {
+        let message = failure.message.clone();
+        by_message.insert(message.to_string(), SourceFact::FailedRequest { message });
+    }
+    by_message.into_values().collect()
 }
 
 /// What explains the failure of a source.
@@ -401,18 +373,19 @@ fn why(
     model: &Model,
     cause: &SharedCause<'_>,
     met: &[(SourceKind, &SourceFailure)],
-) -> Option<Fact> {
+) -> Option<SourceFact> {
     let (_, failure) = met.first()?;
-    let (kind, is_api) = (cause.kind, cause.system == System::Api);
+    let kind = cause.kind;
+    let is_api = cause.system == System::Api;
     if kind == FailureKind::Tls {
-        return Some(Fact::TlsFails {
+        return Some(SourceFact::TlsFails {
             fault: TlsFault::of(failure.message.as_str()),
         });
     }
     if kind.is_of_probe() {
-        return Some(Fact::ProbeDoesNotFit {
-            command: model.aim.quoted(Rmqtop::Probe),
+        return Some(SourceFact::ProbeDoesNotFit {
+            aim: model.aim.clone(),
         });
     }
-    failure_meaning(kind, is_api).map(|_| Fact::SourceFails { kind, is_api })
+    failure_meaning(kind, is_api).map(|_| SourceFact::SourceFails { kind, is_api })
 }

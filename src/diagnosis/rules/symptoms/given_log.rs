@@ -2,32 +2,21 @@
 
 use super::repeats;
 use crate::causes::cause::NextStep;
-use crate::causes::fact::Fact;
+use crate::causes::cause::WithStep;
+use crate::facts::{ClientFact, SymptomFact};
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::client_remedy;
 use crate::rules::Rule;
 use crate::rules::broker::admission::denials;
 use rmqtop_model::logs::client_errors::repeating;
-use rmqtop_model::text::format::age;
 use rmqtop_model::{ErrorReason, FailedBoot, GivenLog, Model, Moment, NodeState};
-use std::time::Duration;
 
 pub(super) fn findings(model: &Model, now: Moment) -> Vec<Finding> {
     if model.given_logs.is_empty() {
         return Vec::new();
     }
-    let past = |ago: Duration, times: u64, words: &str| {
-        Finding::new(
-            Rule::F6,
-            Severity::Info,
-            model.subject(),
-            format!(
-                "until its end, {} ago, the given log has {times} times: {words}",
-                age(ago)
-            ),
-        )
-    };
+    let past = |title: SymptomFact| Finding::new(Rule::F6, Severity::Info, model.subject(), title);
     let mut found = vec![coverage(model)];
     found.extend(
         model
@@ -43,10 +32,12 @@ pub(super) fn findings(model: &Model, now: Moment) -> Vec<Finding> {
             .all(|known| known.denial.reason != ended.denial.reason)
         {
             let known = denials::explain(model, &ended, now);
-            found.push(
-                past(ended.age, ended.denial.count, ended.denial.line.as_str())
-                    .causes(known.into_iter().flat_map(|known| known.causes)),
-            );
+            let title = SymptomFact::PastEntry {
+                ago: ended.age,
+                times: ended.denial.count,
+                entry: ended.denial.line.clone(),
+            };
+            found.push(past(title).causes(known.into_iter().flat_map(|known| known.causes)));
         }
     }
     let current = model.all_client_errors(now).unwrap_or_default();
@@ -59,15 +50,17 @@ pub(super) fn findings(model: &Model, now: Moment) -> Vec<Finding> {
             continue;
         }
         if error.is_harmful {
-            found.push(
-                past(ago, error.count, &error.describe())
-                    .causes([NextStep::Manual(client_remedy::advice(&error, &model.aim))]),
-            );
+            let step = client_remedy::advice(&error, &model.aim);
+            let error = Box::new(error);
+            found.push(past(SymptomFact::PastErrors { ago, error }).step(step));
         } else if error.reason == ErrorReason::Remark {
-            found.push(
-                past(ago, error.count, error.latest.words.as_str())
-                    .causes([repeats::cause(model, &error.latest.words)]),
-            );
+            let cause = repeats::cause(model, &error.latest.words);
+            let title = SymptomFact::PastEntry {
+                ago,
+                times: error.count,
+                entry: error.latest.words,
+            };
+            found.push(past(title).causes([cause]));
         }
     }
     found
@@ -79,27 +72,25 @@ fn coverage(model: &Model) -> Finding {
     let partial = sum(|log| log.partial);
     let empty = sum(|log| usize::from(log.understood == 0));
     let (severity, title) = match model.ends_of_given_logs().iter().map(|log| log.delay).min() {
-        None => (
-            Severity::Unknown,
-            "the given log is empty, so the brokers' errors are not known".to_owned(),
-        ),
+        None => (Severity::Unknown, SymptomFact::GivenLogEmpty),
         Some(_) if partial * 2 > understood => (
             Severity::Unknown,
-            format!(
-                "{partial} of the {understood} entries in the given log lack lines, as after `grep`"
-            ),
+            SymptomFact::GivenLogFiltered {
+                partial,
+                understood,
+            },
         ),
-        Some(ended) => (
+        Some(ago) => (
             Severity::Info,
-            format!(
-                "the given log ends {} ago; {understood} of its {} entries were understood",
-                age(ended),
-                understood + sum(|log| log.foreign)
-            ),
+            SymptomFact::GivenLogRead {
+                ago,
+                understood,
+                entries: understood + sum(|log| log.foreign),
+            },
         ),
     };
     Finding::new(Rule::A10, severity, model.subject(), title)
-        .evidence((empty > 0 && understood > 0).then(|| format!("empty files: {empty}")))
+        .evidence((empty > 0 && understood > 0).then_some(SymptomFact::EmptyFiles { files: empty }))
         .causes(
             (severity == Severity::Unknown)
                 .then(|| NextStep::from("give the broker's log unfiltered, and for a longer time")),
@@ -116,7 +107,7 @@ fn failed_boot(model: &Model, boot: &FailedBoot, now: Moment) -> Finding {
     } else {
         Severity::Critical
     };
-    let cause = Fact::FailedBoot {
+    let cause = ClientFact::FailedBoot {
         reason: boot.cause.clone().unwrap_or_default(),
     }
     .then(
@@ -124,7 +115,9 @@ fn failed_boot(model: &Model, boot: &FailedBoot, now: Moment) -> Finding {
             .clone()
             .unwrap_or_else(|| "remove the cause of that error".to_owned()),
     );
-    let title = format!("at the end of the given log, {}", boot.title);
+    let title = SymptomFact::GivenLogFailedBoot {
+        boot_title: boot.title.clone(),
+    };
     Finding::new(Rule::A11, severity, model.subject(), title)
         .case(boot.host.clone().unwrap_or_default())
         .causes([cause])

@@ -1,8 +1,9 @@
 //! F5: a consumer whose deliveries the broker does not count falls behind. Queues are judged by their depth, and the readers of
 //! streams by their lag.
 
-use super::{queue_label, seconds};
 use crate::causes::cause::Cause;
+use crate::facts::SymptomFact;
+use crate::facts::symptoms::words::LaggingConsumer;
 use crate::findings::accepted::capped;
 use crate::rules::flow::drain;
 
@@ -10,9 +11,7 @@ use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::flow::clients::{describe, whereabouts};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::{count, some};
-use rmqtop_model::{IntoTree, Model, Moment, QueueFlow, SourceKind, StalledReader, Subject};
-use std::collections::BTreeSet;
+use rmqtop_model::{Model, Moment, QueueFlow, Shown, SourceKind, StalledReader, Subject};
 use std::time::Duration;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -53,9 +52,10 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .iter_mut()
             .find(|known| known.subject == finding.subject)
         {
-            Some(known) => known
-                .evidence
-                .push(format!("also: {}", finding.title).into()),
+            Some(known) => {
+                let fact = Box::new(finding.title);
+                known.evidence.push(SymptomFact::OtherCase { fact }.into());
+            }
             None => found.push(finding),
         }
     }
@@ -70,15 +70,15 @@ pub(crate) fn needs_connections(model: &Model, now: Moment) -> bool {
         .any(|queue| queue.clients().is_empty() && queue.uncounted_backlog().is_some())
 }
 
-fn consumers(model: &Model, queue: &QueueFlow) -> String {
+fn consumers(model: &Model, queue: &QueueFlow) -> LaggingConsumer {
     if !queue.clients().is_empty() {
-        return format!("the consumer {}", describe(model, queue.clients()));
+        return LaggingConsumer::Known {
+            clients: describe(model, queue.clients()),
+        };
     }
     if let Some(session) = queue.name.0.as_str().strip_prefix("mqtt-subscription-") {
-        return format!(
-            "the MQTT client {}",
-            session.trim_end_matches("qos1").trim_end_matches("qos0")
-        );
+        let id = session.trim_end_matches("qos1").trim_end_matches("qos0");
+        return LaggingConsumer::Mqtt { id: Shown::new(id) };
     }
     let rows = model
         .connections
@@ -92,20 +92,15 @@ fn consumers(model: &Model, queue: &QueueFlow) -> String {
                 .uncounted
                 .is_some_and(|protocol| protocol.raw() == "AMQP 1.0")
     });
-    let names: BTreeSet<String> = candidates
+    let candidates = candidates
         .filter_map(|row| {
-            Some(format!(
-                "{} of user {}",
-                model.identity_of(row).application,
-                row.user.as_ref()?
+            Some((
+                model.identity_of(row).application.clone(),
+                row.user.clone()?,
             ))
         })
-        .into_set();
-    if names.is_empty() {
-        "its consumer".to_owned()
-    } else {
-        format!("its consumer (the AMQP 1.0 clients there: {})", some(names))
-    }
+        .collect();
+    LaggingConsumer::Unknown { candidates }
 }
 
 fn of_queue(model: &Model, queue: &QueueFlow) -> Option<Finding> {
@@ -113,24 +108,22 @@ fn of_queue(model: &Model, queue: &QueueFlow) -> Option<Finding> {
     if model.has_drained(&queue.subject(), backlog.grown) {
         return None;
     }
-    let title = format!(
-        "the consumers of {} fall behind: {} have piled up in {}",
-        queue_label(&queue.vhost, &queue.name),
-        count(backlog.grown, "message"),
-        seconds(backlog.seconds)
-    );
-    let who = consumers(model, queue);
-    let cause = Cause::unexplained(if queue.figures.unacknowledged == Some(0) {
-        format!("{who} holds no message, and asks for none")
+    let title = SymptomFact::FallingBehind {
+        vhost: queue.vhost.clone(),
+        queue: queue.name.clone(),
+        grown: backlog.grown,
+        lasted: backlog.seconds,
+    };
+    let held = queue.figures.unacknowledged?;
+    let consumer = consumers(model, queue);
+    let cause = Cause::unexplained(if held == 0 {
+        SymptomFact::ConsumerIdle { consumer }
     } else {
-        format!("{who} takes less than arrives")
+        SymptomFact::ConsumerSlow { consumer }
     });
     Some(
         Finding::new(Rule::F5, severity(backlog.seconds), queue.subject(), title)
-            .evidence([format!(
-                "they hold {}; the broker has no count of what they finish",
-                queue.figures.unacknowledged?
-            )])
+            .evidence([SymptomFact::UncountedWork { held }])
             .causes([cause.then(
                 "restart it, which requeues what it holds; if it works, add consumers; if it gets \
                  nothing, look for a growing Send-Q in `ss -tn` on its way",
@@ -139,14 +132,14 @@ fn of_queue(model: &Model, queue: &QueueFlow) -> Option<Finding> {
 }
 
 fn of_reader(model: &Model, reader: &StalledReader) -> Finding {
-    let title = format!(
-        "the reader {} has read nothing from {} for {}, and is {} behind",
-        reader.client.describe(model),
-        queue_label(&reader.vhost, &reader.stream),
-        seconds(reader.seconds),
-        count(reader.lag, "message")
-    );
-    let cause = Cause::unexplained("it is still connected");
+    let title = SymptomFact::ReaderStalled {
+        client: reader.client.describe(model),
+        vhost: reader.vhost.clone(),
+        stream: reader.stream.clone(),
+        lasted: reader.seconds,
+        lag: reader.lag,
+    };
+    let cause = Cause::unexplained(SymptomFact::ReaderConnected);
     Finding::new(
         Rule::F5,
         severity(reader.seconds),
@@ -174,12 +167,12 @@ fn of_unread(model: &Model, queue: &QueueFlow, now: Moment) -> Option<Finding> {
             && !queue.may_delay()
             && queue.minutes.ready.increase(2) > 0
     })?;
-    let title = format!(
-        "nobody consumes {}: {} have piled up in {}",
-        queue_label(&queue.vhost, &queue.name),
-        count(backlog.grown, "message"),
-        seconds(backlog.seconds)
-    );
+    let title = SymptomFact::UnreadBacklog {
+        vhost: queue.vhost.clone(),
+        queue: queue.name.clone(),
+        grown: backlog.grown,
+        lasted: backlog.seconds,
+    };
     let finding = Finding::new(Rule::F5, Severity::Info, queue.subject(), title)
         .began(read_at.earlier(Duration::from_secs(backlog.seconds)));
     Some(match drain::of_dead_letters(model, queue, now) {

@@ -1,7 +1,8 @@
 //! The cause and the step for an entry that the catalogue of error texts knows. F3 reports an entry whether or not it does.
 
 use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::causes::cause::WithStep;
+use crate::facts::ClientFact;
 
 use rmqtop_model::{LogScope, LogText, NamedRunbook};
 use rmqtop_runbooks::{Advice, Runbook};
@@ -24,6 +25,6 @@ fn cause(known: LogText) -> Cause {
         NamedRunbook::ReplicaRepair => Runbook::ReplicaRepair.named(),
         NamedRunbook::UserSet => Runbook::UserSet.named(),
     });
-    let cause = Fact::KnownEntry { text: known };
+    let cause = ClientFact::KnownEntry { text: known };
     cause.then(Advice::naming(known.remedy().to_owned(), runbook))
 }

@@ -3,12 +3,12 @@
 
 use super::stopped::{Episode, episodes};
 use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::causes::cause::WithStep;
+use crate::facts::SymptomFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{on_cluster, on_member};
 use crate::rules::{Rule, define_check};
-use rmqtop_model::text::words::count;
 use rmqtop_model::{
     ClientError, ConnectionRow, ErrorReason, HostEntry, Model, Moment, NodeState, PortFault,
     PortProbe, Route, SourceKind, Subject,
@@ -249,26 +249,18 @@ impl FailedProbe<'_> {
         let title = self.title();
         let cause = self.cause(model);
         let known = self.known_as(model);
-        let use_of_port = alerts
-            .map(|error| {
-                format!(
-                    "the brokers logged {}: {}",
-                    count(error.count, "failed handshake"),
-                    error.latest.words
-                )
-            })
-            .or_else(|| {
-                listed(model, now).map(|_| {
-                    if clients.is_empty() {
-                        return "no client is connected there".to_owned();
-                    }
-                    format!(
-                        "{} of its {} carry data",
-                        clients.iter().filter(|row| is_alive(row, now)).count(),
-                        count(clients.len(), "connection")
-                    )
-                })
-            });
+        let use_of_port = match alerts {
+            Some(error) => Some(SymptomFact::FailedHandshakes {
+                times: error.count,
+                entry: error.latest.words,
+            }),
+            None if listed(model, now).is_none() => None,
+            None if clients.is_empty() => Some(SymptomFact::PortUnused),
+            None => Some(SymptomFact::PortUse {
+                alive: clients.iter().filter(|row| is_alive(row, now)).count(),
+                connections: clients.len(),
+            }),
+        };
         let finding = Finding::new(Rule::F4, severity, Subject::Clients, title)
             .evidence(use_of_port)
             .causes([cause])
@@ -279,30 +271,14 @@ impl FailedProbe<'_> {
         })
     }
 
-    fn title(&self) -> String {
-        let PortProbe {
-            address,
-            port,
-            protocol,
-            leads_to,
-            ..
-        } = self.probe;
-        let place = format!("port {port} of {address} ({protocol})");
-        match self.fault {
-            PortFault::Closed(why) => {
-                format!("{place} accepts no connection from this machine: {why}")
-            }
-            PortFault::NoListener => format!(
-                "HAProxy forwards {place} to port {}, where no member listens",
-                leads_to.unwrap_or(*port)
-            ),
-            PortFault::NoHandshake(why) => format!("{place} fails its TLS handshake: {why}"),
-            PortFault::MissingIssuer(issuer) => {
-                format!("the certificate chain on {place} lacks its issuer, {issuer}")
-            }
-            PortFault::Lapsed(name) => format!(
-                "the certificate chain on {place} has a certificate that is not valid now: {name}"
-            ),
+    fn title(&self) -> SymptomFact {
+        let probe = self.probe.clone();
+        match self.fault.clone() {
+            PortFault::Closed(error) => SymptomFact::PortClosed { probe, error },
+            PortFault::NoListener => SymptomFact::PortLeadsNowhere { probe },
+            PortFault::NoHandshake(error) => SymptomFact::HandshakeFails { probe, error },
+            PortFault::MissingIssuer(issuer) => SymptomFact::IssuerMissing { probe, issuer },
+            PortFault::Lapsed(name) => SymptomFact::ChainLapsed { probe, name },
         }
     }
 
@@ -323,7 +299,7 @@ impl FailedProbe<'_> {
                 "look for the port in `nft list ruleset`, `iptables -S` and `ss -ltn` on {host}, \
                  and open it"
             )),
-            PortFault::NoListener => Fact::NoListener {
+            PortFault::NoListener => SymptomFact::NoListener {
                 protocol: protocol.clone(),
             }
             .then(
@@ -334,7 +310,7 @@ impl FailedProbe<'_> {
                 "check the TLS files and options on {host}; after a correction, {}",
                 reload
             )),
-            PortFault::MissingIssuer(issuer) => Fact::ChainEndsEarly {
+            PortFault::MissingIssuer(issuer) => SymptomFact::ChainEndsEarly {
                 issuer: issuer.clone(),
             }
             .then(advice!(
@@ -342,7 +318,7 @@ impl FailedProbe<'_> {
                  append it to {file} on each host, then {}",
                 reload
             )),
-            PortFault::Lapsed(_) => Fact::CertificateInvalid.then(advice!(
+            PortFault::Lapsed(_) => SymptomFact::CertificateInvalid.then(advice!(
                 "replace it in {file} on each host; then {}",
                 reload
             )),
@@ -368,17 +344,13 @@ fn unresolved(model: &Model, now: Moment) -> impl Iterator<Item = Finding> {
         } else {
             Severity::Warning
         };
+        let title = SymptomFact::AdvertisedName {
+            node: node.clone(),
+            name: name.clone(),
+        };
         Some(
-            Finding::new(
-                Rule::F7,
-                severity,
-                Subject::Node(node.clone()),
-                format!("{node} sends stream clients to {name}, which does not resolve"),
-            )
-            .evidence([format!(
-                "neither {} nor this machine knows that name",
-                host.name
-            )])
+            Finding::new(Rule::F7, severity, Subject::Node(node.clone()), title)
+            .evidence([SymptomFact::NameUnknown { host: host.name.clone() }])
             .step(advice!(
                 "make it resolve for the clients, or correct `{key}` in rabbitmq.conf on {}; then \
                  {}",

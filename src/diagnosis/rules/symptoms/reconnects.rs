@@ -1,14 +1,15 @@
 //! F8: most clients lose their connections at once. Their number stays the same, so only the brokers' counters show it.
 
+use crate::facts::SymptomFact;
+use crate::facts::symptoms::words::{Recurrence, SharedWay};
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
-use crate::rules::returning::{OFTEN, how_often, last_run};
+use crate::rules::returning::{OFTEN, last_run};
 use crate::rules::{Rule, define_check};
 use jiff::Timestamp;
 use rmqtop_model::changes::span;
 use rmqtop_model::clients::connections::FEW;
 use rmqtop_model::metrics::flow::STEP;
-use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
     ConnectionRow, ErrorReason, IntoTree, Model, Moment, Ordered, Route, SampleSeries, SourceKind,
     Span, SpanState, Subject,
@@ -137,10 +138,10 @@ pub(crate) fn needs_connections(model: &Model, now: Moment) -> bool {
 }
 
 /// What all these connections have in common.
-fn shared(rows: &[&ConnectionRow]) -> Option<String> {
+fn shared(rows: &[&ConnectionRow]) -> Option<SharedWay> {
     let routes = rows.iter().map(|row| &row.route).into_set();
     if let [Some(Route::Through(host))] = Vec::from_iter(routes).as_slice() {
-        return Some(format!("; they all connect through HAProxy on {host}"));
+        return Some(SharedWay::Balancer(host.clone()));
     }
     let peers = rows
         .iter()
@@ -149,7 +150,7 @@ fn shared(rows: &[&ConnectionRow]) -> Option<String> {
     let [Some(peer)] = Vec::from_iter(peers)[..] else {
         return None;
     };
-    Some(format!("; they all connect from {peer}"))
+    Some(SharedWay::Address(peer))
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
@@ -170,17 +171,15 @@ fn by_logs(model: &Model, now: Moment) -> Option<Finding> {
     errors.retain(|error| span::between(error.resumed, onset) <= TOGETHER);
     let users = errors
         .iter()
-        .filter_map(|error| error.user.as_ref())
+        .filter_map(|error| error.user.clone())
         .into_set();
     if users.len() < SEVERAL {
         return None;
     }
-    let title = format!(
-        "the clients of {} lost their connections again and again",
-        count(users.len(), "user")
-    );
+    let title = SymptomFact::UsersDropped { users: users.len() };
+    let users = Vec::from_iter(users);
     let finding = Finding::new(Rule::F8, Severity::Warning, Subject::Clients, title)
-        .evidence([format!("the users: {}", some(users))]);
+        .evidence([SymptomFact::AffectedUsers { users }]);
     // One of them may have had that habit before.
     errors.order_by_key(|error| error.resumed);
     let span = Span {
@@ -209,30 +208,22 @@ fn finding(model: &Model, now: Moment) -> Option<Finding> {
         .entries()
         .filter(|change| Some(change.at) > listed_at);
     let has_moved = later.any(|change| change.kind.is_vip_handover());
-    let shared = shared(&rows).filter(|_| !has_moved).unwrap_or_default();
-    let opened = count(bursts.last()?.opened, "connection");
-    let (severity, title) = match times.len() {
-        1 => {
-            let silence = span::between(span.last_seen, now.wall);
-            span.state = SpanState::after(silence, Duration::ZERO).max(SpanState::Quiet);
-            (
-                Severity::Info,
-                format!("most clients reconnected at once{shared}"),
-            )
-        }
-        often => (
-            if often >= OFTEN {
-                Severity::Warning
-            } else {
-                Severity::Info
-            },
-            format!(
-                "most clients were disconnected {}{shared}",
-                how_often(often, &span)
-            ),
-        ),
+    let way = if has_moved { None } else { shared(&rows) };
+    let opened = bursts.last()?.opened;
+    let title = if times.len() == 1 {
+        let silence = span::between(span.last_seen, now.wall);
+        span.state = SpanState::after(silence, Duration::ZERO).max(SpanState::Quiet);
+        SymptomFact::ReconnectedAtOnce { way }
+    } else {
+        let often = Recurrence::new(times.len(), &span);
+        SymptomFact::DisconnectedOften { often, way }
+    };
+    let severity = if times.len() >= OFTEN {
+        Severity::Warning
+    } else {
+        Severity::Info
     };
     let finding = Finding::new(Rule::F8, severity, Subject::Clients, title)
-        .evidence([format!("about {opened} were opened anew in the last burst")]);
+        .evidence([SymptomFact::LastBurst { opened }]);
     Some(Finding { span, ..finding })
 }

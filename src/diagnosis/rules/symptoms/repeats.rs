@@ -1,14 +1,15 @@
 //! F3: any warning or error that the brokers keep logging. Where a rule knows the entry, `symptoms::explain` leaves it to
 //! that rule.
 
-use super::{given_log, log_hints, seconds};
+use super::{given_log, log_hints};
 use crate::causes::cause::Cause;
+use crate::facts::SymptomFact;
+use crate::facts::symptoms::QUOTED_IN_TITLE;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::rules::broker::admission::{self, denials};
 use crate::rules::{Rule, applications, define_check};
 use rmqtop_model::logs::reader::entries::cut;
-use rmqtop_model::text::words::{and, count};
 use rmqtop_model::{
     ClientError, ErrorReason, Model, Moment, NodeState, Ongoing, Ordered, Rmqtop, Shown, SourceKind,
 };
@@ -119,15 +120,16 @@ pub(super) fn is_refused_login(error: &ClientError) -> bool {
 }
 
 fn draft(model: &Model, severity: Severity, words: &Shown, times: u64) -> Finding {
-    let short = cut(words.as_str(), 160);
-    Finding::new(
-        Rule::F3,
-        severity,
-        model.subject(),
-        format!("the brokers logged {}: {short}", count(times, "time")),
-    )
-    .evidence((short != words.as_str()).then(|| words.to_string()))
-    .causes([cause(model, words)])
+    let title = SymptomFact::RepeatedEntry {
+        times,
+        entry: words.clone(),
+    };
+    let is_cut = cut(words.as_str(), QUOTED_IN_TITLE) != words.as_str();
+    Finding::new(Rule::F3, severity, model.subject(), title)
+        .evidence(is_cut.then(|| SymptomFact::WholeEntry {
+            entry: words.clone(),
+        }))
+        .causes([cause(model, words)])
 }
 
 pub(super) fn cause(model: &Model, words: &Shown) -> Cause {
@@ -193,24 +195,18 @@ fn of_error(model: &Model, error: &ClientError, now: Moment) -> Finding {
         } else {
             Severity::Info
         };
-    let place = if error.hosts.is_empty() {
-        "in the given log".to_owned()
-    } else {
-        format!("on {}", and(&error.hosts))
+    let series = SymptomFact::EntrySeries {
+        times: error.count,
+        began,
+        ended,
+        hosts: error.hosts.clone(),
     };
+    let client = error.user.is_some().then(|| SymptomFact::EntryClient {
+        error: Box::new(error.clone()),
+    });
     draft(model, severity, words, error.count)
-        .evidence([format!(
-            "{} in {}, last {} ago, {place}",
-            count(error.count, "time"),
-            seconds(began),
-            seconds(ended)
-        )])
-        .evidence(
-            error
-                .user
-                .as_ref()
-                .map(|_| format!("it concerns {}", error.who())),
-        )
+        .evidence([series])
+        .evidence(client)
         .follows(known_as(model, error))
         .spanning(error)
 }

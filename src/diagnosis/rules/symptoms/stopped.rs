@@ -6,7 +6,7 @@ mod wording;
 use rmqtop_model::QueueFigures;
 
 use crate::causes::cause::Cause;
-
+use crate::facts::SymptomFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::broker::slow;
@@ -14,15 +14,13 @@ use crate::rules::flow::clients::describe;
 use crate::rules::{Rule, define_check};
 use rmqtop_model::metrics::stops::burst_of_closings;
 use rmqtop_model::queues::family;
-use rmqtop_model::text::format::rate;
-use rmqtop_model::text::words::{count, some};
 use rmqtop_model::{
     IntoTree, Model, Moment, Ordered, Progress, QueueFlow, SourceKind, Stop, StoppedActivity,
     Subject, Totals, VhostName,
 };
 use std::collections::BTreeSet;
 use std::time::Duration;
-use wording::{step, title};
+use wording::step;
 
 pub(crate) const CHECK: Check = define_check! {
     look: check,
@@ -333,14 +331,22 @@ fn with_desertion(mut finding: Finding, episode: &Episode<'_>, all: &[Episode<'_
         .map(|stop| &stop.vhost)
         .into_set();
     let is_wide = vhosts.len() > 1 || general.consumers <= Some(deserted as u64 * 4);
-    let gone = if is_wide && deserted >= 2 && deserted * 2 > served().count() {
-        format!("{deserted} queues have lost their consumers")
+    let stopped = SymptomFact::TrafficStopped {
+        stop: Stop::clone(general),
+        seconds_ago: episode.seconds_ago,
+    };
+    let fact = Box::new(stopped.into());
+    finding.title = if is_wide && deserted >= 2 && deserted * 2 > served().count() {
+        SymptomFact::QueuesDeserted {
+            fact,
+            queues: deserted,
+        }
+        .into()
     } else if general.was_consumed && left_then(general) {
-        "no consumer is left".to_owned()
+        SymptomFact::NoConsumerLeft { fact }.into()
     } else {
         return finding;
     };
-    finding.title = format!("{}, and {gone}", title(general, episode.seconds_ago));
     finding.severity = Severity::Warning;
     finding
         .impact
@@ -365,62 +371,66 @@ fn finding(model: &Model, episode: &Episode<'_>, now: Moment) -> Option<Finding>
     let reconnects = reconnects(&flow.totals, lead);
     let severity = reconnects.map_or(Severity::Info, |_| Severity::Warning);
     let of_queues = || episode.stops.iter().filter(|stop| stop.queue.is_some());
-    let others = other_queues(episode, lead);
-    let vhosts: BTreeSet<_> = episode
-        .stops
-        .iter()
-        .filter_map(|stop| stop.vhost.as_ref())
-        .into_set();
     let queue = flow
         .queues
         .iter()
         .find(|queue| queue.subject() == subject(lead));
-    let consumers = queue
-        .map(QueueFlow::clients)
-        .filter(|clients| !clients.is_empty());
+    let held = queue.and_then(|queue| queue.figures.messages);
+    let title = SymptomFact::TrafficStopped {
+        stop: lead.clone(),
+        seconds_ago: lead.silence.seconds + model.flow.age(now)?.as_secs(),
+    };
+    let mut facts = Vec::new();
+    if lead.activity == StoppedActivity::Consuming {
+        facts.extend(held.map(|messages| SymptomFact::MessagesHeld { messages }));
+    }
+    if let Some(clients) = queue.map(QueueFlow::clients)
+        && !clients.is_empty()
+    {
+        facts.push(SymptomFact::Consumers {
+            clients: describe(model, clients),
+        });
+    }
+    facts.extend(extent(episode, lead));
+    facts.extend(reconnects.map(|more_per_second| SymptomFact::Reconnecting { more_per_second }));
     Some(
-        Finding::new(
-            Rule::F2,
-            severity,
-            subject(lead),
-            title(lead, lead.silence.seconds + model.flow.age(now)?.as_secs()),
-        )
-        .evidence(
-            queue
-                .and_then(|queue| queue.figures.messages)
-                .filter(|_| lead.activity == StoppedActivity::Consuming)
-                .map(|held| format!("it holds {}", count(held, "message"))),
-        )
-        .evidence(consumers.map(|clients| format!("its consumers: {}", describe(model, clients))))
-        .evidence(
-            (!others.is_empty()).then(|| format!("queues that stopped with it: {}", some(others))),
-        )
-        .evidence((vhosts.len() > 1).then(|| format!("it hits the vhosts {}", some(vhosts))))
-        .evidence(reconnects.map(|more| {
-            format!(
-                "since then clients keep reconnecting: {} more than before",
-                rate(more)
+        Finding::new(Rule::F2, severity, subject(lead), title)
+            .evidence(facts)
+            .causes([Cause::not_known(step(model, lead, episode))])
+            .also_about(
+                of_queues()
+                    .filter(|stop| **stop != lead)
+                    .take(20)
+                    .map(|stop| subject(stop)),
             )
-        }))
-        .causes([Cause::not_known(step(model, lead, episode))])
-        .also_about(
-            of_queues()
-                .filter(|stop| **stop != lead)
-                .take(20)
-                .map(|stop| subject(stop)),
-        )
-        .began(now.earlier(Duration::from_secs(episode.seconds_ago)))
-        .in_vhosts(episode.vhosts()),
+            .began(now.earlier(Duration::from_secs(episode.seconds_ago)))
+            .in_vhosts(episode.vhosts()),
     )
 }
 
-fn other_queues(episode: &Episode<'_>, lead: &Stop) -> Vec<String> {
+/// The other queues, and the virtual hosts, that have stopped with `lead`.
+fn extent(episode: &Episode<'_>, lead: &Stop) -> Vec<SymptomFact> {
     let others = episode
         .stops
         .iter()
         .filter(|stop| **stop != lead)
         .filter_map(|stop| Some((stop.vhost.as_ref(), stop.queue.as_ref()?.0.raw())));
-    family::summary(&others.collect::<Vec<_>>())
+    let queues = family::summary(&others.collect::<Vec<_>>());
+    let vhosts = episode
+        .stops
+        .iter()
+        .filter_map(|stop| stop.vhost.clone())
+        .into_set();
+    let mut facts = Vec::new();
+    if !queues.is_empty() {
+        facts.push(SymptomFact::StoppedTogether { queues });
+    }
+    if vhosts.len() > 1 {
+        facts.push(SymptomFact::VhostsHit {
+            vhosts: Vec::from_iter(vhosts),
+        });
+    }
+    facts
 }
 
 /// How many more connections than before open and close each second since this stop.

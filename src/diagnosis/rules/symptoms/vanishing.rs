@@ -1,9 +1,10 @@
 //! F1: messages leave a queue without being consumed. A TTL or a limit that works as designed is only described, for the
 //! queue's details.
 
-use super::{queue_label, seconds};
+use crate::causes::cause::WithStep;
 use crate::causes::cause::{Cause, NextStep};
-use crate::causes::fact::Fact;
+use crate::facts::symptoms::words::{self, Fate};
+use crate::facts::{RouteFact, SymptomFact};
 use crate::findings::accepted::capped;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
@@ -13,8 +14,7 @@ use crate::rules::{Rule, define_check};
 use rmqtop_forecast::routing::topology;
 use rmqtop_model::ChangeKind;
 use rmqtop_model::definitions::catalog::exchange_name;
-use rmqtop_model::text::format::{age, rate};
-use rmqtop_model::text::words::some;
+use rmqtop_model::text::format::rate;
 use rmqtop_model::{
     Deficit, MessageExit, Model, Moment, QueueFlow, QueueName, Shown, SourceKind, Subject,
 };
@@ -33,21 +33,6 @@ pub(crate) const CHECK: Check = define_check! {
         origin: "The brokers' samples: what came in, less what was consumed, less the queue's growth.",
     }
 };
-
-/// Where the messages end up.
-#[derive(PartialEq)]
-enum Fate {
-    Dropped,
-    /// The dead-letter exchange routes them to no queue.
-    Unrouted,
-    /// They lead back into this queue, and the broker drops what has expired there before.
-    Cycle,
-    Caught(Vec<QueueName>),
-    /// They wait in these queues, and come back.
-    Retried(Vec<QueueName>),
-    /// The routes of the dead-letter exchange are not known.
-    DeadLettered,
-}
 
 struct Loss<'a> {
     queue: &'a QueueFlow,
@@ -87,8 +72,8 @@ pub fn describe(model: &Model, queue: &Subject, now: Moment) -> Option<String> {
     let loss = Loss::new(model, queue, now).filter(|loss| loss.severity().is_none())?;
     Some(format!(
         "{} leave unconsumed: {}; {}",
-        loss.rate(),
-        loss.exit(),
+        rate(loss.per_second()),
+        words::exit(loss.deficit.exit),
         loss.destination()
     ))
 }
@@ -174,27 +159,11 @@ impl<'a> Loss<'a> {
         }
     }
 
-    fn rate(&self) -> String {
-        rate(self.deficit.missing as f64 / self.deficit.span as f64)
+    fn per_second(&self) -> f64 {
+        self.deficit.missing as f64 / self.deficit.span as f64
     }
 
-    fn exit(&self) -> String {
-        match self.deficit.exit {
-            MessageExit::DeliveryLimit(limit) => {
-                format!("its consumers fail on them until the delivery limit of {limit} is reached")
-            }
-            MessageExit::Rejected => "its consumers reject them".to_owned(),
-            MessageExit::Overflow => "it is full, and pushes out the oldest".to_owned(),
-            MessageExit::Refused => "it is full, and refuses them".to_owned(),
-            MessageExit::Ttl(ttl) if ttl.as_secs() == 0 => {
-                format!("they expire after {} ms", ttl.as_millis())
-            }
-            MessageExit::Ttl(ttl) => format!("they expire after {}", age(ttl)),
-            MessageExit::Unknown => "they leave without being delivered".to_owned(),
-        }
-    }
-
-    fn destination(&self) -> String {
+    fn destination(&self) -> SymptomFact {
         let exchange = exchange_name(
             &self
                 .queue
@@ -202,21 +171,9 @@ impl<'a> Loss<'a> {
                 .dead_letter
                 .map_or_default(|target| target.exchange),
         );
-        match &self.fate {
-            Fate::Dropped => "it has no dead-letter exchange, so they are gone".to_owned(),
-            Fate::Unrouted => format!(
-                "its dead-letter exchange {exchange} routes them to no queue, so they are gone"
-            ),
-            Fate::Cycle => {
-                "its dead letters lead back into it, so the broker drops them as a cycle".to_owned()
-            }
-            Fate::Caught(queues) => format!("they are dead-lettered to {}", some(queues)),
-            Fate::Retried(queues) => {
-                format!("they wait in {}, and come back; none is lost", some(queues))
-            }
-            Fate::DeadLettered => format!(
-                "they go to the dead-letter exchange {exchange}, whose routes are not known"
-            ),
+        SymptomFact::Destination {
+            fate: self.fate.clone(),
+            exchange,
         }
     }
 
@@ -268,7 +225,7 @@ impl<'a> Loss<'a> {
             advice!("set {former} again ({})", Runbook::PolicySet.named())
         };
         Some(
-            Fact::DeadLetteringLost {
+            RouteFact::DeadLetteringLost {
                 from: former,
                 to: to.policy.clone(),
             }
@@ -387,33 +344,27 @@ impl<'a> Loss<'a> {
     fn finding(&self, model: &Model) -> Option<Finding> {
         let Self { queue, deficit, .. } = self;
         let is_loss = matches!(self.fate, Fate::Dropped | Fate::Unrouted | Fate::Cycle);
-        let verb = match self.fate {
-            Fate::Retried(_) => "retries",
-            Fate::Caught(_) | Fate::DeadLettered => "dead-letters",
-            Fate::Dropped | Fate::Unrouted | Fate::Cycle => "loses",
+        let title = SymptomFact::Vanishing {
+            vhost: queue.vhost.clone(),
+            queue: queue.name.clone(),
+            fate: self.fate.clone(),
+            per_second: self.per_second(),
+            exit: deficit.exit,
         };
-        let title = format!(
-            "{} {verb} messages at {}: {}",
-            queue_label(&queue.vhost, &queue.name),
-            self.rate(),
-            self.exit()
-        );
-        let balance = format!(
-            "in the last {}: {} left unconsumed, {} consumed, {} redelivered; some have left \
-             unconsumed for about {} or more",
-            seconds(deficit.span),
-            deficit.missing,
-            deficit.finished,
-            deficit.redelivered,
-            seconds(deficit.since)
-        );
+        let balance = SymptomFact::Balance {
+            span: deficit.span,
+            missing: deficit.missing,
+            finished: deficit.finished,
+            redelivered: deficit.redelivered,
+            since: deficit.since,
+        };
         let is_delay = matches!(self.fate, Fate::Unrouted | Fate::Cycle)
             && !self.is_by_consumers()
             && !queue.was_consumed;
         let mut finding = Finding::new(Rule::F1, self.severity()?, queue.subject(), title);
         finding.is_loss = is_loss;
         if !is_loss {
-            finding.impact.push(self.destination());
+            finding.impact.push(self.destination().to_string());
         }
         if let Some(read_at) = model.flow.seen_at().filter(|_| deficit.is_new) {
             finding = finding.began(read_at.earlier(Duration::from_secs(deficit.since)));

@@ -1,14 +1,13 @@
 //! T1 for the queues and exchanges that a pattern names.
 
 use super::beyond;
+use crate::facts::ResourceFact;
 use crate::findings::Severity;
 use crate::findings::accepted::capped;
 use crate::findings::finding::Finding;
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::count;
 use rmqtop_model::{
-    Model, Moment, QueueFigures, QueueFlow, QueueName, QueueThresholds, Resource, Subject,
-    VhostName,
+    Model, Moment, QueueFigures, QueueFlow, QueueName, QueueThresholds, Resource, SourceKind,
+    Subject, VhostName,
 };
 use std::cmp::Ordering;
 use std::cmp::Ordering::{Greater, Less};
@@ -39,29 +38,23 @@ pub(super) fn check(model: &Model, now: Moment) -> Vec<Finding> {
         return found;
     }
     let sampled = model.current_flow(now).map_or(&[][..], |it| &it.queues);
-    let queues: Vec<(&VhostName, &QueueName, QueueFigures)> = if model.counts_apart {
-        sampled
-            .iter()
-            .map(|it| (&it.vhost, &it.name, it.figures))
-            .collect()
-    } else {
-        model
-            .queue_rows(now)
-            .0
-            .iter()
-            .map(|it| (&it.vhost, &it.name, it.figures()))
-            .collect()
-    };
-    for (key, crossing, limit, figure, thing) in KEYS {
-        let crossed = queues.iter().filter_map(|(vhost, name, figures)| {
-            let value = figure(*figures)?;
+    let (queues, source) = counted(model, sampled, now);
+    for (key, side, limit, figure, unit) in KEYS {
+        let crossed = queues.iter().filter_map(|&(vhost, name, figures)| {
+            let value = figure(figures)?;
             let (limit, severity) = gravest_crossed(
                 entries,
                 |entry| limit(entry).filter(|_| entry.applies_to(vhost, name)),
-                |limit| value.cmp(&limit) == crossing,
+                |limit| value.cmp(&limit) == side,
             )?;
-            let side = if crossing == Less { "fewer" } else { "more" };
-            let title = format!("{name} has {}, {side} than {limit}", count(value, thing));
+            let title = ResourceFact::QueueFigure {
+                queue: name.clone(),
+                value,
+                unit,
+                side,
+                limit,
+                source,
+            };
             Some(Finding {
                 severity,
                 ..beyond(Subject::queue(vhost, name), title, key, limit)
@@ -78,6 +71,28 @@ pub(super) fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .collect(),
     ));
     found
+}
+
+/// The figures of the queues, and the source that has them.
+fn counted<'m>(
+    model: &'m Model,
+    sampled: &'m [QueueFlow],
+    now: Moment,
+) -> (
+    Vec<(&'m VhostName, &'m QueueName, QueueFigures)>,
+    SourceKind,
+) {
+    if model.counts_apart {
+        let all = sampled
+            .iter()
+            .map(|queue| (&queue.vhost, &queue.name, queue.figures));
+        return (all.collect(), SourceKind::Flow);
+    }
+    let (rows, _) = model.queue_rows(now);
+    let all = rows
+        .iter()
+        .map(|row| (&row.vhost, &row.name, row.figures()));
+    (all.collect(), SourceKind::Queues)
 }
 
 /// For each severity, the first entry that sets the limit decides.
@@ -108,11 +123,10 @@ fn old_head(entries: &[QueueThresholds], queue: &QueueFlow, at: Moment) -> Optio
         },
         |limit| waited > limit,
     )?;
-    let title = format!(
-        "the message at the head of {} is {} old",
-        queue.name,
-        age(Duration::from_secs(waited))
-    );
+    let title = ResourceFact::OldHead {
+        queue: queue.name.clone(),
+        waited: Duration::from_secs(waited),
+    };
     Some(Finding {
         severity,
         ..beyond(queue.subject(), title, "oldest_s", limit)
@@ -131,11 +145,11 @@ fn quiet_exchanges(model: &Model, now: Moment) -> Vec<Finding> {
                 .find(|it| it.applies_to(&exchange.vhost, &exchange.name))?
                 .min_per_minute;
             let got = exchange.incoming.increase_within(Duration::from_secs(60));
-            let title = format!(
-                "the exchange {} got {} in the last minute, fewer than {least}",
-                exchange.name,
-                count(got, "message")
-            );
+            let title = ResourceFact::QuietExchange {
+                exchange: exchange.name.clone(),
+                messages: got,
+                least,
+            };
             (got < least).then(|| {
                 beyond(
                     Subject::Resource {

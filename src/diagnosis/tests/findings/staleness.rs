@@ -2,7 +2,7 @@
 
 use crate::{VERSION, healthy};
 use rmqtop_diagnosis::FindingChange;
-use rmqtop_diagnosis::{OpenFindings, findings};
+use rmqtop_diagnosis::{OpenFindings, Origin, findings};
 use rmqtop_model::{Observation, Payload, QueueType, SourceId, SourceKind};
 use rmqtop_testkit::cluster::{Cluster, Life, host};
 use rmqtop_testkit::samples::{HUNG, Past, WELL, flow};
@@ -131,4 +131,19 @@ fn a_missing_replica_is_not_cleared_when_the_list_shows_a_stop_first() {
         lines.contains(&format!("no longer known: {TITLE}")),
         "{lines:?}"
     );
+}
+
+#[test]
+fn a_finding_is_as_old_as_the_reading_of_its_title() {
+    let mut scene = healthy();
+    scene.sees(0, queues(&[0, 1]));
+    let listed = scene.now;
+    scene.passes(Duration::from_secs(8));
+    for by in 0..3 {
+        scene.sees(by, Payload::Management(view(by, VERSION, &[])));
+    }
+    let found = findings::all(&scene.model, scene.now);
+    let thin = found.iter().find(|finding| finding.id() == "Q9").unwrap();
+    assert_eq!(thin.title.origin(), Origin::Reading(SourceKind::Queues));
+    assert_eq!(thin.span.last_seen, listed.wall);
 }

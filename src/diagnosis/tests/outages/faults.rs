@@ -114,7 +114,7 @@ const FAULTS: &[Fault] = {
         fault("connection_forgotten", Target, "SilentConnection! ConsumerHolds NoConsumer", BOTH),
         fault("binding_removed", Target, "NoKeyMatches! BindingRemoved", BOTH).logged_as("object"),
         fault("queue_limited", Target, "", BOTH).logged_as("queue_policy"),
-        fault("worker_hoards", Member, "HoldsMemory! OddLimit MemoryPart MessagesFillMemory ConsumerHoards ConsumerHolds", BOTH),
+        fault("worker_hoards", Member, "HoldsMemory! HoldsMemoryWithQueues! OddLimit MemoryPart MessagesFillMemory ConsumerHoards ConsumerHolds", BOTH),
         fault("memory_alarm", Member, "OddLimit!", BOTH).logged_as("limit"),
         fault("disk_alarm", Member, "OddLimit!", BOTH).logged_as("limit"),
         fault("member_drained", Member, "MemberDrained AllPortsRefuse CheckRefused", BOTH),

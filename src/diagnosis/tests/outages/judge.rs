@@ -186,7 +186,7 @@ impl Judge {
 
     fn causes(&mut self, finding: &Finding, behind: &BTreeSet<usize>, now: i64) {
         for fact in finding.causes.iter().filter_map(Cause::fact) {
-            let name: &str = fact.into();
+            let name = fact.kind();
             let outages = || {
                 behind
                     .iter()

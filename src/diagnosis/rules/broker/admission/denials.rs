@@ -3,7 +3,7 @@
 
 use super::grant;
 use crate::causes::cause::NextStep;
-use crate::causes::fact::Fact;
+use crate::facts::{ClientFact, ResourceFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
 use crate::remedies::next::{on_cluster, on_member};
@@ -13,8 +13,6 @@ use crate::rules::front::canary::trip::is_canary_refusal;
 use crate::rules::{Rule, define_check, holder};
 use rmqtop_commands::shell::argv::quoted;
 use rmqtop_model::inventory::amqp_route::PROOF_QUEUE;
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::{and, count};
 use rmqtop_model::{
     Denial, DenialReason, HostEntry, LimitOwner, Model, Moment, NodeName, Ongoing, Rmqtop, Shown,
     SourceKind, Subject, Thing, VhostName,
@@ -86,20 +84,19 @@ pub(crate) fn explain(model: &Model, ongoing: &Ongoing<'_>, now: Moment) -> Opti
     let Ongoing { denial, hosts, .. } = ongoing;
     let host = hosts.first().and_then(|name| model.inventory.host(name));
     let host = host.or_else(|| model.inventory.nodes().next().map(|(host, _)| host))?;
-    let finding = finding(model, host, denial, now)?
+    let mut finding = finding(model, host, denial, now)?
         .in_vhosts(denial.reason.vhost())
         .touching(denial.reason.user().cloned().map(Thing::User));
     // A limit is a state, and says more than the refusals at it.
-    let title = if finding.rule == Rule::S11 {
-        finding.title.clone()
-    } else {
-        format!("{}; {}", finding.title, count(denial.count, "time"))
-    };
-    Some(Finding {
-        title,
-        span: ongoing.span(now),
-        ..finding
-    })
+    if finding.rule != Rule::S11 {
+        let repeated = ResourceFact::RepeatedRefusal {
+            fact: Box::new(finding.title),
+            times: denial.count,
+        };
+        finding.title = repeated.into();
+    }
+    finding.span = ongoing.span(now);
+    Some(finding)
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
@@ -144,17 +141,14 @@ pub(crate) fn needs_limits(model: &Model, now: Moment) -> bool {
     })
 }
 
-pub(crate) fn evidence(Ongoing { denial, hosts, .. }: &Ongoing<'_>) -> String {
-    let on = (!hosts.is_empty()).then(|| format!(" on {}", and(hosts)));
-    let from = denial.peer.as_ref().map(|it| format!(", last from {it}"));
-    format!(
-        "{} times in {}{}{}: {}",
-        denial.count,
-        age(denial.first),
-        on.unwrap_or_default(),
-        from.unwrap_or_default(),
-        denial.line
-    )
+pub(crate) fn evidence(Ongoing { denial, hosts, .. }: &Ongoing<'_>) -> ResourceFact {
+    ResourceFact::LoggedRefusals {
+        times: denial.count,
+        within: denial.first,
+        hosts: hosts.iter().copied().cloned().collect(),
+        peer: denial.peer.clone(),
+        line: denial.line.clone(),
+    }
 }
 
 fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Option<Finding> {
@@ -176,23 +170,23 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial, now: Moment) -> Opt
                 "correct the client's login, or set the password with {}",
                 change
             );
-            let cause = Fact::InvalidCredentials;
-            login(model, user, cause, next)
+            login(model, user, ClientFact::InvalidCredentials, next)
         }
         DenialReason::Loopback(user) => {
             let next = advice!(
                 "give the client its own user: {}",
                 step(set_user("NAME"), "add_user NAME")
             );
-            let cause = Fact::LoopbackUser;
-            login(model, user, cause, next)
+            login(model, user, ClientFact::LoopbackUser, next)
         }
         DenialReason::Vhost(user, vhost) => shut_out(host, user, vhost),
         DenialReason::Resource(user, vhost) => {
             too_narrow(model, host, (user, vhost), &denial.line, now)
         }
         DenialReason::NoVhost(vhost) => {
-            let title = format!("clients were refused: there is no virtual host {vhost}");
+            let title = ResourceFact::MissingVhost {
+                vhost: vhost.clone(),
+            };
             let add = step(
                 Remedy::answering(Runbook::VhostCreate, [("name", vhost.0.raw())]),
                 &format!("add_vhost {}", word(&vhost.0)),
@@ -237,31 +231,36 @@ fn grant(host: &HostEntry, user: &Shown, vhost: &VhostName) -> String {
     )
 }
 
-fn critical(rule: Rule, title: String, next: impl Into<NextStep>) -> Finding {
+fn critical(rule: Rule, title: ResourceFact, next: impl Into<NextStep>) -> Finding {
     Finding::new(rule, Severity::Critical, Subject::Clients, title).step(next)
 }
 
 /// S14 for a user.
-fn forbidden(user: &Shown, lack: &str) -> Finding {
-    let title = format!("the user {user} was refused: {lack}");
+fn forbidden(user: &Shown, title: ResourceFact) -> Finding {
     Finding::new(Rule::S14, Severity::Critical, Subject::Clients, title).case(user)
 }
 
 /// S11 for the channels of a user, or else of a node.
 fn channels(model: &Model, host: &HostEntry, user: Option<&Shown>, limit: u64) -> Finding {
     let higher = limit.saturating_mul(2).max(1);
-    let (whose, raise) = match user {
+    let (title, raise) = match user {
         Some(user) => {
             let limits = format!(r#"'{{"max-channels":{higher}}}'"#);
             let command = format!("set_user_limits {} {limits}", word(user));
-            (format!("the user {user}"), ctl(host, &command))
+            let user = user.clone();
+            (
+                ResourceFact::UserChannelLimit { user, limit },
+                ctl(host, &command),
+            )
         }
         None => (
-            format!("the node on {}", host.name),
+            ResourceFact::NodeChannelLimit {
+                host: host.name.clone(),
+                limit,
+            },
             format!("`channel_max_per_node = {higher}` in its rabbitmq.conf, and a restart"),
         ),
     };
-    let title = format!("new channels were refused: {whose} has reached its limit of {limit}");
     let next = format!(
         "restart the client that leaks channels ({}), or raise the limit: {raise}",
         model.aim.quoted(Rmqtop::Connections)
@@ -270,9 +269,8 @@ fn channels(model: &Model, host: &HostEntry, user: Option<&Shown>, limit: u64) -
 }
 
 /// S10. Somebody who guesses passwords harms no client, and must not raise the highest alert.
-fn login(model: &Model, user: &Shown, cause: Fact, next: impl Into<NextStep>) -> Finding {
-    let title = format!("the brokers refused the login of {user}");
-
+fn login(model: &Model, user: &Shown, cause: ClientFact, next: impl Into<NextStep>) -> Finding {
+    let title = ResourceFact::RefusedLogin { user: user.clone() };
     Finding::new(Rule::S10, Severity::Warning, model.subject(), title)
         .case(user)
         .causes([cause])
@@ -301,8 +299,10 @@ fn connections(model: &Model, owner: &LimitOwner, limit: u64, now: Moment) -> Fi
             .word(limit)
             .assignment(key, name)
     };
-    let most = count(limit, "connection");
-    let title = format!("new clients are refused: {owner} has reached its limit of {most}");
+    let title = ResourceFact::ConnectionLimit {
+        owner: owner.clone(),
+        limit,
+    };
     if limit == 0 {
         let next = NextStep::Manual(advice!(
             "unless a run (`rmqtop runs`) or an operator is blocking them on purpose, {}",
@@ -311,10 +311,9 @@ fn connections(model: &Model, owner: &LimitOwner, limit: u64, now: Moment) -> Fi
         return Finding::new(Rule::S11, Severity::Warning, Subject::Clients, title).causes([next]);
     }
     Finding::new(Rule::S11, Severity::Critical, Subject::Clients, title)
-        .evidence([format!(
-            "{} lists who holds them",
-            model.aim.quoted(Rmqtop::Connections)
-        )])
+        .evidence([ResourceFact::HoldersListed {
+            aim: model.aim.clone(),
+        }])
         .answered_by(set_to(
             &holder::raised_limit(model, owner, limit, now).to_string(),
         ))
@@ -322,11 +321,11 @@ fn connections(model: &Model, owner: &LimitOwner, limit: u64, now: Moment) -> Fi
 
 /// S16.
 fn handshakes(model: &Model, host: &HostEntry, reason: &DenialReason) -> Finding {
-    let (what, next) = if *reason == DenialReason::ClientCertificate {
+    let (title, next) = if *reason == DenialReason::ClientCertificate {
         let next = NextStep::from(
             "renew the certificate of the client that cannot connect, and restart it",
         );
-        ("a client's certificate has expired", next)
+        (ResourceFact::ClientCertificateExpired, next)
     } else {
         let next = NextStep::Manual(advice!(
             "renew the intermediate certificates in `ssl_options.certfile` and `cacertfile` on \
@@ -334,9 +333,8 @@ fn handshakes(model: &Model, host: &HostEntry, reason: &DenialReason) -> Finding
             host.name,
             on_cluster(model, Runbook::CertificateReload)
         ));
-        ("clients reject a broker certificate as expired", next)
+        (ResourceFact::BrokerCertificateRejected, next)
     };
-    let title = format!("TLS handshakes failed: {what}");
     Finding::new(Rule::S16, Severity::Warning, Subject::Clients, title)
         .causes([next])
         .follows(Root::new(Rule::S7, model.subject()))
@@ -383,8 +381,10 @@ pub(super) fn full_node<'m>(
 /// S11 for a member.
 fn of_full_node(model: &Model, host: &HostEntry, node: &NodeName, now: Moment) -> Option<Finding> {
     let (limit, line) = full_node(model, node, now)?;
-    let title =
-        format!("{node} refuses new clients: it has reached its limit of {limit} connections");
+    let title = ResourceFact::NodeFull {
+        node: node.clone(),
+        limit,
+    };
     let holder = holder::on_node(model, node, now);
     let finding = Finding::new(
         Rule::S11,
@@ -392,8 +392,8 @@ fn of_full_node(model: &Model, host: &HostEntry, node: &NodeName, now: Moment) -
         Subject::Node(node.clone()),
         title,
     )
-    .evidence(line.map(|line| format!("its log: {line}")))
-    .evidence(holder.as_ref().map(ToString::to_string));
+    .evidence(line.map(|line| ResourceFact::LoggedShortage { line: line.clone() }))
+    .evidence(holder.as_ref().map(holder::Holder::fact));
     let next = NextStep::Manual(advice!(
         "restart the client that leaks connections, or set `connection_max = {}` in \
          rabbitmq.conf on {} (in place of any `max_connections`), then {}",
@@ -420,11 +420,11 @@ fn shut_out(host: &HostEntry, user: &Shown, vhost: &VhostName) -> Finding {
         "if it should have access, {}, or narrower patterns",
         grant(host, user, vhost)
     );
-    forbidden(
-        user,
-        &format!("it has no permissions in the virtual host {vhost}"),
-    )
-    .answered_by(remedy.or_by_hand(by_hand))
+    let title = ResourceFact::NoPermissions {
+        user: user.clone(),
+        vhost: vhost.clone(),
+    };
+    forbidden(user, title).answered_by(remedy.or_by_hand(by_hand))
 }
 
 /// S14 for a user whose patterns do not cover an object.
@@ -435,14 +435,15 @@ fn too_narrow(
     line: &Shown,
     now: Moment,
 ) -> Finding {
-    let finding = forbidden(
-        user,
-        &format!("its permissions in the virtual host {vhost} are too narrow"),
-    );
+    let title = ResourceFact::NarrowPermissions {
+        user: user.clone(),
+        vhost: vhost.clone(),
+    };
+    let finding = forbidden(user, title);
     match grant::narrowest(model, (user, vhost), line, now) {
         Some(remedy) => finding
             .answered_by(remedy)
-            .evidence(grant::narrower(model, line, now).map(str::to_owned)),
+            .evidence(grant::narrower(model, line, now)),
         None => finding.step(format!(
             "if it should have access, {}",
             widening(host, user, vhost, line)

@@ -1,5 +1,6 @@
 //! The narrowest addition to a user's permissions that ends the refusals in the brokers' logs.
 
+use crate::facts::ResourceFact;
 use crate::remedies::remedy::Remedy;
 use rmqtop_forecast::routing::route_trace::exchange_label;
 use rmqtop_model::logs::client_errors::between;
@@ -131,12 +132,9 @@ fn may_configure(model: &Model, (user, vhost): (&Shown, &VhostName), refusal: &S
 }
 
 /// From 4.3 on a passive declaration needs any permission, and its refusal names `configure`.
-pub(super) fn narrower(model: &Model, refusal: &Shown, now: Moment) -> Option<&'static str> {
+pub(super) fn narrower(model: &Model, refusal: &Shown, now: Moment) -> Option<ResourceFact> {
     (model.series(now) >= Some((4, 3))
         && refusal.raw().contains(".declare caused")
         && refusal.raw().contains("configure access"))
-    .then_some(
-        "`configure` also lets it delete the object; if it only declares passively, grant \
-         `--write` or `--read` instead",
-    )
+    .then_some(ResourceFact::ConfigureRefused)
 }

@@ -1,13 +1,12 @@
 //! Owns S15: a member has no file descriptor left for a new client. Its management API needs descriptors too,
 //! so the evidence comes from its host.
 
-use crate::causes::fact::Fact;
+use crate::facts::ResourceFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::remedies::next;
 use crate::rules::broker::admission;
 use crate::rules::{Rule, define_check, holder};
-use rmqtop_model::text::words::some;
 use rmqtop_model::{
     HostEntry, Model, Moment, NodeName, NodeState, Rmqtop, Shown, SourceKind, Subject,
 };
@@ -39,13 +38,17 @@ pub(crate) struct Shortage {
     limit: u64,
     /// How many sockets it may have, if that is the limit that it has reached.
     sockets: Option<u64>,
+    source: SourceKind,
 }
 
 pub(crate) fn shortage(model: &Model, node: &NodeName, now: Moment) -> Option<Shortage> {
     let report = model.admission(&model.inventory.host_of(node)?.name, now);
     let view = model.node(node, now);
     let by_api = || view.stats?.fd_used.zip(view.stats?.fd_total);
-    let (used, limit) = report.and_then(|it| it.descriptors).or_else(by_api)?;
+    let ((used, limit), source) = match report.and_then(|report| report.descriptors) {
+        Some(by_host) => (by_host, SourceKind::Admission),
+        None => (by_api()?, SourceKind::Management),
+    };
     let may_run = matches!(
         view.state,
         NodeState::Running | NodeState::Hung | NodeState::Unknown
@@ -65,36 +68,46 @@ pub(crate) fn shortage(model: &Model, node: &NodeName, now: Moment) -> Option<Sh
         used,
         limit,
         sockets,
+        source,
     })
 }
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let found = model.inventory.nodes().filter_map(|(host, node)| {
         let short = shortage(model, node, now)?;
-        let Shortage { used, limit, .. } = short;
+        let Shortage {
+            used,
+            limit,
+            sockets,
+            source,
+        } = short;
         let report = model.admission(&host.name, now);
-        let title = format!("{node} has run out of file descriptors: it accepts no new clients");
-        let capped = short
-            .sockets
-            .map(|most| format!("; this release allows {most} sockets"));
-        let figures = format!("{used} of {limit} are open{}", capped.unwrap_or_default());
-        let logged = report.and_then(|it| it.log.as_ref()?.shortage.as_ref());
-        let peers = report.iter().flat_map(|it| &it.peers);
-        let peers: Vec<String> = peers.map(|(n, peer)| format!("{n} from {peer}")).collect();
+        let title = ResourceFact::OutOfDescriptors {
+            node: node.clone(),
+            source,
+        };
+        let figures = ResourceFact::OpenDescriptors {
+            used,
+            limit,
+            sockets,
+            source,
+        };
+        let logged = report.and_then(|report| report.log.as_ref()?.shortage.clone());
+        let peers = report.map_or_default(|report| report.peers.clone());
         let of_log = report.and_then(|it| it.users.first());
         let user = holder(model, node, now).or(of_log.map(|(held, user)| (user, *held)));
         let cause = user
             .filter(|(_, held)| short.is_due_to(*held))
-            .map(|(user, held)| Fact::HoldsConnections {
+            .map(|(user, held)| ResourceFact::HoldsConnections {
                 user: user.clone(),
                 connections: held,
             });
         let subject = Subject::Node(node.clone());
         let finding = Finding::new(Rule::S15, Severity::Critical, subject, title)
             .evidence([figures])
-            .evidence(holder::on_node(model, node, now).map(|holder| holder.to_string()))
-            .evidence((!peers.is_empty()).then(|| format!("sockets: {}", some(peers))))
-            .evidence(logged.map(|line| format!("its log: {line}")))
+            .evidence(holder::on_node(model, node, now).map(|holder| holder.fact()))
+            .evidence((!peers.is_empty()).then_some(ResourceFact::SocketPeers { peers }))
+            .evidence(logged.map(|line| ResourceFact::LoggedShortage { line }))
             .causes(cause);
         let repair = |finding| repaired(model, host, node, short, now, finding);
         Some(admission::remedied(model, node, now, finding, repair))
@@ -134,9 +147,8 @@ fn repaired(
     let sessions = servers.iter().filter_map(|it| it.server.sessions).sum();
     let is_out = !servers.iter().any(|it| it.server.takes_clients());
     if short.is_due_to(sessions) && is_out && admission::can_set_servers(model) {
-        let closing = format!("{sessions} connections come through HAProxy, which can close them");
         return finding
-            .evidence([closing])
+            .evidence([ResourceFact::ProxiedConnections { sessions }])
             .step(otherwise)
             .answered_by(admission::set_servers(&servers, "drain").assignment("shut-after", "1s"));
     }

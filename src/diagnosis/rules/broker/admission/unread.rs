@@ -1,6 +1,7 @@
 //! Owns S17: a host answers, but not whether its member turns clients away.
 
 use crate::causes::cause::NextStep;
+use crate::facts::SourceFact;
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
@@ -28,14 +29,17 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let back = model.is_back_for(node, now);
         let is_settled = back.is_none_or(|it| it > freshness_limit(SourceKind::Admission));
         (is_settled && view.state == NodeState::Running).then(|| {
-            let title = format!("it is not known whether {node} turns clients away");
+            let title = SourceFact::AdmissionUnread { node: node.clone() };
+            let failed = SourceFact::FailedRequest {
+                message: failure.message.clone(),
+            };
             let next = NextStep::Manual(advice!(
                 "look at the load of {}, then {}",
                 host.name,
                 model.aim.quoted(Rmqtop::Check)
             ));
             Finding::new(Rule::S17, Severity::Unknown, view.subject(), title)
-                .evidence([failure.to_string()])
+                .evidence([failed])
                 .causes([next])
         })
     });

@@ -1,18 +1,16 @@
 //! What fills a member that has an alarm, and how to free it while publishers are blocked. Used by D10.
 //! Something is the cause only if it is large, and the alarm would end without it.
 
-use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
-use crate::causes::fact::QueueSize;
+use crate::causes::cause::{Cause, WithStep};
+use crate::facts::ResourceFact;
+use crate::facts::resources::{MemoryUse, QueueSize};
 use crate::findings::finding::Finding;
 use crate::rules::broker::{alarm, hogs};
 use crate::rules::flow::drain::{needs_permission, on_queue};
 use rmqtop_commands::shell::argv::quoted;
-use rmqtop_model::text::format::bytes;
-use rmqtop_model::text::words::{and, some};
 use rmqtop_model::{
     Aim, Alarm, AlarmResource, DataSpace, Model, Moment, NodeName, Ordered, QueueFlow, QueueType,
-    Rmqtop, SourceKind, UsageRow,
+    Rmqtop, Shown, SourceKind, UsageRow,
 };
 use rmqtop_runbooks::{Advice, Runbook, advice};
 use std::cmp::Reverse;
@@ -26,8 +24,8 @@ const OF_QUEUES: [&str; 5] = ["queue_", "quorum_", "stream_", "msg_index", "bina
 type Freeing = fn(&Aim) -> Advice;
 
 /// Other parts that grow: the beginnings of their names, what they are, and what frees them.
-const OTHER_PARTS: [(&[&str], &str, Freeing); 6] = [
-    (&["connection_"], "connections and channels", |aim| {
+const OTHER_PARTS: [(&[&str], MemoryUse, Freeing); 6] = [
+    (&["connection_"], MemoryUse::Connections, |aim| {
         advice!(
             "stop the application that opens them; {} shows who has the most",
             aim.quoted(Rmqtop::Connections)
@@ -35,7 +33,7 @@ const OTHER_PARTS: [(&[&str], &str, Freeing); 6] = [
     }),
     (
         &["queue_", "quorum_queue_"],
-        "the processes of its many queues",
+        MemoryUse::QueueProcesses,
         |aim| {
             advice!(
                 "delete the queues that nobody uses, with {}",
@@ -46,27 +44,19 @@ const OTHER_PARTS: [(&[&str], &str, Freeing); 6] = [
             )
         },
     ),
-    (
-        &["mgmt_db", "metrics"],
-        "the statistics of the management plugin",
-        |_| "`rabbitmqctl reset_stats_db` on that member".into(),
-    ),
-    (
-        &["quorum_ets"],
-        "the recent log entries of quorum queues",
-        |_| "give it a higher watermark, or a lower `raft.wal_max_size_bytes` and a restart".into(),
-    ),
-    (
-        &["binary"],
-        "message bodies that no queue accounts for",
-        |aim| {
-            advice!(
-                "{} shows whether a client holds them; if none does, `rabbitmqctl force_gc` on \
-                 that member",
-                aim.quoted(Rmqtop::List("usage --sort memory"))
-            )
-        },
-    ),
+    (&["mgmt_db", "metrics"], MemoryUse::Statistics, |_| {
+        "`rabbitmqctl reset_stats_db` on that member".into()
+    }),
+    (&["quorum_ets"], MemoryUse::QuorumLog, |_| {
+        "give it a higher watermark, or a lower `raft.wal_max_size_bytes` and a restart".into()
+    }),
+    (&["binary"], MemoryUse::Binaries, |aim| {
+        advice!(
+            "{} shows whether a client holds them; if none does, `rabbitmqctl force_gc` on \
+             that member",
+            aim.quoted(Rmqtop::List("usage --sort memory"))
+        )
+    }),
     (
         &[
             "plugins",
@@ -75,7 +65,7 @@ const OTHER_PARTS: [(&[&str], &str, Freeing); 6] = [
             "mnesia",
             "metadata_store",
         ],
-        "plugins and other processes or tables",
+        MemoryUse::Plugins,
         |_| {
             "`rabbitmq-diagnostics observer` on that member shows the largest; restarting the node \
              frees them"
@@ -111,7 +101,8 @@ impl<'a> Sizes<'a> {
 
     fn named(&self) -> Vec<QueueSize> {
         let named = self.largest().map(|(queue, size)| QueueSize {
-            label: format!("{} in vhost {}", queue.name, queue.vhost),
+            name: queue.name.clone(),
+            vhost: queue.vhost.clone(),
             size: *size,
             messages: queue.figures.messages.unwrap_or(0),
             is_unread: queue.figures.consumers == Some(0),
@@ -179,20 +170,20 @@ fn largest_client<'a>(model: &'a Model, alarm: &'a Alarm, now: Moment) -> Option
         .filter(|row| row.is_application())
 }
 
-type Found = (Vec<String>, Option<Cause>);
+type Found = (Vec<ResourceFact>, Option<Cause>);
+
+/// The size of the parts whose names begin with one of `names`.
+fn size_of_parts(parts: &[(Shown, u64)], names: &[&str]) -> u64 {
+    let fits = |name: &str| names.iter().any(|start| name.starts_with(start));
+    let own = parts.iter().filter(|(name, _)| fits(name.raw()));
+    own.map(|(_, size)| size).sum()
+}
 
 fn memory(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
     let stats = model.node(node, now).stats?;
     let (used, limit) = stats.memory_used.zip(stats.memory_limit)?;
     let parts = model.current_flow(now)?.memory.get(node)?;
-    let part = |names: &[&str]| -> u64 {
-        let fits = |name: &str| names.iter().any(|start| name.starts_with(start));
-        parts
-            .iter()
-            .filter(|(name, _)| fits(name.raw()))
-            .map(|(_, size)| size)
-            .sum()
-    };
+    let part = |names: &[&str]| size_of_parts(parts, names);
     let slack = part(&["allocated_unused", "reserved_unallocated"]);
     let in_use = used.saturating_sub(slack);
     // A quorum queue's recent messages are in its log's tables, which its own figures leave out.
@@ -223,26 +214,22 @@ fn memory(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
     // An idle member already spends a third on code, and a quarter on other processes.
     let is_other = other > in_queues && other > in_use / 5 * 2;
     let cause = if is_other && ends_alarm(other) {
-        Some(
-            Fact::MemoryPart {
-                part: what,
-                size: other,
-            }
-            .then(step),
-        )
+        let fact = ResourceFact::MemoryPart {
+            part: what,
+            size: other,
+        };
+        Some(fact.then(step))
     } else if in_queues > in_use / 6 && ends_alarm(in_queues) {
-        queues.remedy(model).map(|step| {
-            Fact::MessagesFillMemory {
-                queues: queues.named(),
-            }
-            .then(step)
-        })
+        let fact = ResourceFact::MessagesFillMemory {
+            queues: queues.named(),
+        };
+        queues.remedy(model).map(|step| fact.then(step))
     } else {
         None
     };
-    let largest = parts.iter().take(NAMED);
-    let largest = largest.map(|(name, size)| format!("{name} {}", bytes(*size)));
-    let evidence = (!parts.is_empty()).then(|| format!("its largest parts: {}", some(largest)));
+    let evidence = (!parts.is_empty()).then(|| ResourceFact::LargestMemoryParts {
+        parts: parts.iter().take(NAMED).cloned().collect(),
+    });
     Some((Vec::from_iter(evidence), cause))
 }
 
@@ -258,10 +245,9 @@ fn longest_stream(model: &Model, queues: &Sizes<'_>) -> Option<Cause> {
     let all = queues.0.iter().map(|(queue, _)| *queue);
     let streams = all.filter(|queue| queue.queue_type == Some(QueueType::Stream));
     let stream = streams.max_by_key(|stream| stream.figures.messages)?;
-    let sign = format!(
-        "its data directory is large, and the longest stream is {}",
-        stream.name
-    );
+    let sign = ResourceFact::LongestStream {
+        stream: stream.name.clone(),
+    };
     Some(Cause::unexplained(sign).then(advice!(
         "if the folder `stream` in it takes the space, {}",
         retention(model, stream)
@@ -284,13 +270,12 @@ fn disk(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
     let samples = model.current_flow(now)?.disks.get(node);
     let most_free = samples.and_then(|free| free.0.iter().max());
     let decline = most_free.map_or(0, |most| most.saturating_sub(free));
-    let fallen = bytes(decline);
-    let fallen = format!("free space has fallen by {fallen} within the last hour");
+    let fallen = ResourceFact::FreeSpaceFallen { decline };
     let mut evidence = Vec::from_iter((decline > 0).then_some(fallen));
-    let data = in_data.map_or_else(String::new, |size| {
-        format!(", its data directory {}", bytes(size))
+    evidence.push(ResourceFact::DataOnDisk {
+        in_queues,
+        in_directory: in_data,
     });
-    evidence.push(format!("its queues hold {}{data}", bytes(in_queues)));
 
     let has_grown = queues.largest().any(|(queue, _)| has_doubled(queue));
     let cause = if let Some((path, _)) = files.first()
@@ -300,26 +285,22 @@ fn disk(model: &Model, node: &NodeName, now: Moment) -> Option<Found> {
         let host = view
             .host
             .map_or_else(|| node.host_part(), |host| host.name.as_str());
-
-        Some(
-            Fact::FilesFillDisk {
-                files: files.to_vec(),
-            }
-            .then(format!(
-                "move or delete them on {host}; if a program still writes to one, `truncate -s 0 \
-                 {}`",
-                quoted(path.raw())
-            )),
-        )
+        let fact = ResourceFact::FilesFillDisk {
+            files: files.to_vec(),
+        };
+        Some(fact.then(format!(
+            "move or delete them on {host}; if a program still writes to one, `truncate -s 0 {}`",
+            quoted(path.raw())
+        )))
     } else if ends_alarm(in_queues) && in_queues >= decline / 4 && decline > 0 && has_grown {
-        queues.remedy(model).map(|step| {
-            Fact::MessagesFillDisk {
-                queues: queues.named(),
-            }
-            .then(step)
-        })
+        let fact = ResourceFact::MessagesFillDisk {
+            queues: queues.named(),
+        };
+        queues.remedy(model).map(|step| fact.then(step))
     } else if ends_alarm(in_queues) && in_queues >= (limit / 2).max(decline / 4) {
-        let cause = Cause::unexplained(format!("its largest queues are {}", and(queues.named())));
+        let cause = Cause::unexplained(ResourceFact::LargestQueues {
+            queues: queues.named(),
+        });
         queues.remedy(model).map(|step| cause.then(step))
     } else {
         let is_in_data =

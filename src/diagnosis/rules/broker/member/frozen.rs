@@ -2,6 +2,7 @@
 //! programs would look like a fault of its own.
 
 use crate::causes::cause::Cause;
+use crate::facts::members::{MemberFact, state_reasons};
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
 use crate::rules::Rule;
@@ -26,11 +27,10 @@ pub(crate) fn root(model: &Model, host: &HostEntry, now: Moment) -> Option<Root>
 
 /// No runbook helps: each needs an answer from the host.
 pub(super) fn finding(node: &NodeView<'_>, host: &HostName) -> Finding {
-    let title = format!("the host {host} hangs: its programs accept connections but do not answer");
-
+    let title = MemberFact::HostHung { host: host.clone() };
     let next = format!("look at the console of {host}, or reset it if that is dead too");
     Finding::new(Rule::N1, Severity::Critical, node.subject(), title)
-        .evidence(node.evidence.iter().cloned())
+        .evidence(state_reasons(node))
         .causes([Cause::not_known(next)])
 }
 
@@ -50,15 +50,14 @@ pub(super) fn unexamined(node: &NodeView<'_>) -> Option<Finding> {
         return None;
     }
     let host = known.host.as_ref()?;
-    let title = format!(
-        "{} hangs or is overloaded: it accepts connections but does not answer",
-        node.name
-    );
+    let title = MemberFact::HungOrOverloaded {
+        node: node.name.clone(),
+    };
     let step = format!(
         "look at `top` on {host}: if beam.smp is busy, give it more CPU; restart it only if it is stopped or idle"
     );
     let finding = Finding::new(Rule::N1, Severity::Critical, node.subject(), title)
         .case(node.state.words())
-        .evidence(node.evidence.iter().cloned());
+        .evidence(state_reasons(node));
     Some(finding.causes([Cause::not_known(step)]))
 }

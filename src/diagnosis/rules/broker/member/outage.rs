@@ -2,6 +2,7 @@
 //! waiting for silent hosts and giving them up. Only the operator can make that choice.
 
 use crate::causes::cause::{Cause, NextStep};
+use crate::facts::members::{MemberFact, state_reasons};
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::next::{on_cluster, on_member};
@@ -95,7 +96,7 @@ pub(super) fn advise(
     let (silent, stopped, broken) = (with(Need::Host), with(Need::Start), with(Need::Repair));
     if !broken.is_empty() {
         // start-cluster refuses beside a broken member, so N5 borrows the step of a member.
-        return finding.evidence(["each of these members has a finding of its own".to_owned()]);
+        return finding.evidence([MemberFact::EachHasFinding]);
     }
     let names = |nodes: &[&NodeView<'_>]| and(nodes.iter().map(|it| &it.name));
     let can_start = can_start(model, &silent, (away.len(), all), now);
@@ -149,9 +150,9 @@ pub(super) fn advise(
 /// N1 for a node that the cluster does without, and whose host is silent.
 pub(super) fn given_up(model: &Model, node: &NodeView<'_>) -> Finding {
     let name = &node.name;
-    let title = format!("{name} is not a member of the cluster, and its host does not answer");
+    let title = MemberFact::FormerMemberSilent { node: name.clone() };
     Finding::new(Rule::N1, Severity::Warning, node.subject(), title)
-        .evidence(node.evidence.iter().cloned())
+        .evidence(state_reasons(node))
         .step(advice!(
             "if its host returns, {}; if not, remove it from your configuration",
             on_member(model, Runbook::Rejoin, name)

@@ -1,44 +1,55 @@
 //! Owns the names of the members that a starting node waits for (rule D8, reported as N1).
 
-use rmqtop_model::Diagnosis;
-use rmqtop_model::text::words::and;
-use rmqtop_model::{MetadataStore, Model, Moment, NodeName, NodeState, NodeView, StartFault};
+use crate::facts::MemberFact;
+use rmqtop_model::{
+    Diagnosis, MetadataStore, Model, Moment, NodeName, NodeState, NodeView, StartFault,
+};
 
 /// Why the start of `node` waits, with the members that it waits for if they are known.
 ///
 /// Its log is no help: Mnesia's timeout lists all members, whether they run or not.
-pub(super) fn words(
+pub(super) fn reason(
     model: &Model,
     node: &NodeView<'_>,
     diagnosis: &Diagnosis,
     now: Moment,
-) -> String {
-    let (fault, words) = (diagnosis.fault, diagnosis.sentence.as_str());
+) -> MemberFact {
     let nodes = model.nodes(now);
     let others = nodes
         .iter()
         .filter(|other| other.name != node.name && other.member != Some(false));
     let missing: Vec<_> = others
         .filter(|other| is_missing(other))
-        .map(|other| &other.name)
+        .map(|other| other.name.clone())
         .collect();
     let files = node.host.and_then(|host| model.files_of(&host.name, now));
     let ran = files
         .and_then(|files| files.ran.as_deref())
         .unwrap_or_default();
-    let later: Vec<&NodeName> = ran.iter().filter(|name| missing.contains(name)).collect();
-    if fault == StartFault::Tables && !later.is_empty() {
-        format!("it waits for {}, which stopped after it", and(later))
-    } else if missing.is_empty() {
-        words.to_owned()
+    let later: Vec<NodeName> = ran
+        .iter()
+        .filter(|name| missing.contains(name))
+        .cloned()
+        .collect();
+    if diagnosis.fault == StartFault::Tables && !later.is_empty() {
+        return MemberFact::WaitsForLastStopped { later };
+    }
+    let wait = MemberFact::StartFailure {
+        reason: diagnosis.sentence.clone(),
+    };
+    if missing.is_empty() {
+        wait
     } else {
-        format!("{words} (not running: {})", and(missing))
+        MemberFact::WaitsForMissing {
+            wait: Box::new(wait),
+            missing,
+        }
     }
 }
 
 /// The members that `node` probably waits for although its log names no fault: 4.3.6 logs nothing while
 /// it waits for a Khepri leader. With every member stopped, the metadata store may not be known.
-pub(super) fn silently(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<String> {
+pub(super) fn silently(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<MemberFact> {
     if node.state != NodeState::Starting
         || model.capability(now).store == Some(MetadataStore::Mnesia)
     {
@@ -47,13 +58,9 @@ pub(super) fn silently(model: &Model, node: &NodeView<'_>, now: Moment) -> Optio
     let mut members = model.nodes(now);
     members.retain(|other| other.member != Some(false));
     let missing = members.iter().filter(|other| is_missing(other));
-    let missing: Vec<_> = missing.map(|other| &other.name).collect();
-    (missing.len() * 2 >= members.len() && !missing.is_empty()).then(|| {
-        format!(
-            "it may be waiting for a majority (not running: {})",
-            and(missing)
-        )
-    })
+    let missing: Vec<_> = missing.map(|other| other.name.clone()).collect();
+    (missing.len() * 2 >= members.len() && !missing.is_empty())
+        .then_some(MemberFact::MayWaitForMajority { missing })
 }
 
 /// Whether it is known to be stopped. A member that is starting too needs no help, and one that is

@@ -1,22 +1,20 @@
-//! Owns the text about a member that is down or in an unknown state: the title, the severity, the
+//! Owns the finding about a member that is down or in an unknown state: the title, the severity, the
 //! causes supported by evidence, and what to check next.
 
 use super::remedy::{answer, diagnosis, is_first_restart, is_forgotten};
 use super::{frozen, waits};
-use crate::causes::cause::{Cause, NextStep, Why};
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Cause, NextStep, Why, WithStep};
+use crate::facts::members::{Door, state_reasons};
+use crate::facts::{MemberFact, SourceFact};
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
 use crate::remedies::remedy::Remedy;
 use crate::rules::Rule;
 use crate::rules::broker::admission;
-use rmqtop_model::LogText;
-
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
-    Access, BrokerService, FailureKind, MemberEvidence, Model, Moment, NodeState, NodeView, Repair,
-    Response, ServiceName, ServiceNames, SilentHosts, SourceFailure, StateRule, TlsFault,
-    UnitState,
+    Access, BrokerService, Diagnosis, FailureKind, LogText, MemberEvidence, Model, Moment,
+    NodeState, NodeView, Repair, Response, ServiceName, ServiceNames, Shown, SilentHosts,
+    SourceFailure, StateRule, TlsFault, UnitState,
 };
 use std::time::Duration;
 
@@ -36,20 +34,14 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     }
     let diagnosed = diagnosis(model, node, now);
     let diagnosis = diagnosed.as_ref().map(|(_, it)| it);
-    let why = diagnosis.map(|it| match it.repair {
-        Repair::Wait => waits::words(model, node, it, now),
-        Repair::Manual(_)
-        | Repair::Rejoin
-        | Repair::AlignCookie
-        | Repair::ReplaceReplicas
-        | Repair::Start => it.sentence.clone(),
-    });
-    let why = why.or_else(|| waits::silently(model, node, now));
-    let (severity, title) = sentence(node, why.as_deref());
-    let is_new = |line: &&String| !has_left(node) || *line != MemberEvidence::UNLISTED;
+    let (severity, title) = title(node, start_fault(model, node, diagnosis, now));
+    let unlisted = MemberFact::StateReason {
+        description: MemberEvidence::UNLISTED.to_owned(),
+    };
+    let is_new = |reason: &MemberFact| !has_left(node) || *reason != unlisted;
     let mut finding = Finding::new(Rule::N1, severity, node.subject(), title)
         .case(node.state.words())
-        .evidence(node.evidence.iter().filter(is_new).cloned())
+        .evidence(state_reasons(node).filter(is_new))
         .causes(causes(node));
     let fault = node.known.door_fault.as_ref();
     finding.blames_certificate = fault.is_some_and(SourceFailure::is_of_lapse);
@@ -77,6 +69,31 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     }
 }
 
+/// What keeps its latest start from ending.
+fn start_fault(
+    model: &Model,
+    node: &NodeView<'_>,
+    diagnosis: Option<&Diagnosis>,
+    now: Moment,
+) -> Option<MemberFact> {
+    if is_forgotten(node) {
+        return Some(MemberFact::ListedByNobody);
+    }
+    let Some(diagnosis) = diagnosis else {
+        return waits::silently(model, node, now);
+    };
+    Some(match diagnosis.repair {
+        Repair::Wait => waits::reason(model, node, diagnosis, now),
+        Repair::Manual(_)
+        | Repair::Rejoin
+        | Repair::AlignCookie
+        | Repair::ReplaceReplicas
+        | Repair::Start => MemberFact::StartFailure {
+            reason: diagnosis.sentence.clone(),
+        },
+    })
+}
+
 /// When the load balancers took it for dead.
 fn checks_failed_at(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<jiff::Timestamp> {
     let servers = admission::servers(model, &node.name, now);
@@ -102,156 +119,100 @@ pub(super) fn answered(
         Some(host) if !fails || model.service(&host.name, now).is_some() => {
             finding.answered_by(runbook)
         }
-        Some(host) => {
-            let why = format!("{runbook} needs SSH to {}, which fails", host.name);
-            finding.evidence([why])
-        }
-        None => finding.evidence([format!("{runbook} needs SSH to its host")]),
+        Some(host) => finding.evidence([MemberFact::RunbookSshFails {
+            runbook: Box::new(runbook),
+            host: host.name.clone(),
+        }]),
+        None => finding.evidence([MemberFact::RunbookLacksSsh {
+            runbook: Box::new(runbook),
+        }]),
     }
 }
 
-/// `why` is the fault in the log of its latest start.
-fn sentence(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
-    let name = &node.name;
-    let host = node
-        .host
-        .map_or_else(|| name.short().to_owned(), |host| host.name.to_string());
-    let seen = &node.known;
-    let critical = |title| (Severity::Critical, title);
-    match node.state {
-        NodeState::Running => (Severity::Info, format!("{name} runs")),
-        NodeState::AppStopped => critical(format!("the app on {host} is stopped")),
-        NodeState::Down if node.member == Some(false) && seen.served_by.is_empty() => (
-            Severity::Warning,
-            format!("{name} is not a member of the cluster, and is down"),
-        ),
-        NodeState::Down => critical(format!("RabbitMQ is down on {host}, the host is up")),
-        NodeState::Unreachable if seen.up.is_empty() => {
-            critical(format!("the host {host} does not answer"))
+/// `why` is the fault of its latest start.
+fn title(view: &NodeView<'_>, why: Option<MemberFact>) -> (Severity, MemberFact) {
+    let node = view.name.clone();
+    let host = Shown::new(
+        view.host
+            .map_or(view.name.short(), |host| host.name.as_str()),
+    );
+    let seen = &view.known;
+    let title = match view.state {
+        NodeState::Running => return (Severity::Info, MemberFact::MemberRuns { node }),
+        NodeState::AppStopped => MemberFact::AppStopped { host },
+        NodeState::Down if view.member == Some(false) && seen.served_by.is_empty() => {
+            return (Severity::Warning, MemberFact::FormerMemberDown { node });
         }
-        NodeState::Unreachable => critical(format!(
-            "the host {host} does not answer from here; {} still {} {name} running",
-            and(&seen.up),
-            if seen.up.len() == 1 { "sees" } else { "see" }
-        )),
-        NodeState::NotRunning => {
-            let says = if seen.down.len() == 1 { "says" } else { "say" };
-            critical(format!(
-                "{name} is not running ({} {says} so)",
-                and(&seen.down)
-            ))
+        NodeState::Down => MemberFact::BrokerDown { host },
+        NodeState::Unreachable if seen.up.is_empty() => MemberFact::HostSilent { host },
+        NodeState::Unreachable => MemberFact::HostSilentFromHere {
+            host,
+            node,
+            up: seen.up.clone(),
+        },
+        NodeState::NotRunning => MemberFact::NotRunning {
+            node,
+            down: seen.down.clone(),
+        },
+        NodeState::Starting => return starting(view, why),
+        NodeState::Restarting if why.is_none() && is_first_restart(view) => {
+            MemberFact::FirstRestart { host }
         }
-        NodeState::Starting => starting(node, why),
-        NodeState::Restarting => {
-            let times = seen.service.as_ref().map_or(0, |service| service.restarts);
-            let times = match times {
-                0 => String::new(),
-                1 => ", once so far".to_owned(),
-                many => format!(", {many} times so far"),
-            };
-            let why = match why {
-                _ if is_forgotten(node) => ": no other member lists it".to_owned(),
-                Some(why) => format!(": {why}"),
-                None if is_first_restart(node) => {
-                    return critical(format!("RabbitMQ on {host} exited and is restarting"));
-                }
-                None => String::new(),
-            };
-            critical(format!(
-                "RabbitMQ on {host} crashes and is restarted{times}{why}"
-            ))
-        }
-        NodeState::Hung => critical(format!(
-            "{name} hangs: it accepts connections but does not answer"
-        )),
-        NodeState::Unknown => unknown(node, &host),
-    }
+        NodeState::Restarting => MemberFact::CrashLoop {
+            host,
+            restarts: seen.service.as_ref().map_or(0, |service| service.restarts),
+            why: why.map(Box::new),
+        },
+        NodeState::Hung => MemberFact::Hung { node },
+        NodeState::Unknown => return unknown(view, host),
+    };
+    (Severity::Critical, title)
 }
 
-fn starting(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
+fn starting(node: &NodeView<'_>, why: Option<MemberFact>) -> (Severity, MemberFact) {
     let service = node.known.service.as_ref();
     let since = service.and_then(|service| service.since);
-    let long = since.is_some_and(|since| since > USUAL_START);
-    let for_how_long = since.map_or_else(String::new, |since| {
-        format!(", for {} s so far", since.as_secs())
-    });
-    let still = service
+    let left = service
         .and_then(|service| service.life.as_ref()?.start_limit)
         .zip(since)
-        .and_then(|(limit, since)| limit.checked_sub(since))
-        .map_or_else(String::new, |left| {
-            format!("; systemd gives up in {} s", left.as_secs())
-        });
-    let waits = match why {
-        _ if is_forgotten(node) => ": no other member lists it".to_owned(),
-        Some(why) => format!(": {why}"),
-        None => String::new(),
-    };
-    let severity = if long {
+        .and_then(|(limit, since)| limit.checked_sub(since));
+    let severity = if since.is_some_and(|since| since > USUAL_START) {
         Severity::Critical
     } else {
         Severity::Warning
     };
-    let title = format!("{} is starting{for_how_long}{waits}{still}", node.name);
+    let title = MemberFact::Starting {
+        node: node.name.clone(),
+        since,
+        why: why.map(Box::new),
+        left,
+    };
     (severity, title)
 }
 
-fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
-    let name = &node.name;
-    let door = door(node, host);
-    if node.rule == StateRule::Serves {
-        let title =
-            format!("{host} accepts connections, but {door}: the state of {name} is not known");
-        (Severity::Warning, title)
-    } else if node.rule == StateRule::Shunned {
-        let title = format!("no load balancer reaches {name}, and {door}");
-        (Severity::Critical, title)
-    } else if node.rule == StateRule::NothingAnswers {
-        let title = format!("no host answers from here, including {host}");
+fn unknown(view: &NodeView<'_>, host: Shown) -> (Severity, MemberFact) {
+    let node = view.name.clone();
+    let door = Door {
+        host,
+        response: view.known.door,
+        failure: view.known.door_fault.as_ref().map(|failure| failure.kind),
+    };
+    if view.rule == StateRule::Serves {
+        (Severity::Warning, MemberFact::ServesUnread { node, door })
+    } else if view.rule == StateRule::Shunned {
+        (Severity::Critical, MemberFact::Shunned { node, door })
+    } else if view.rule == StateRule::NothingAnswers {
+        let title = MemberFact::AllHostsSilent { host: door.host };
         (Severity::Unknown, title)
-    } else if node.rule == StateRule::Disputed {
-        let (up, down) = (&node.known.up, &node.known.down);
-        let title = format!(
-            "{} {} {name} running, {} {} not",
-            and(up),
-            if up.len() == 1 { "sees" } else { "see" },
-            and(down),
-            if down.len() == 1 { "does" } else { "do" }
-        );
+    } else if view.rule == StateRule::Disputed {
+        let title = MemberFact::StateDisputed {
+            node,
+            up: view.known.up.clone(),
+            down: view.known.down.clone(),
+        };
         (Severity::Unknown, title)
     } else {
-        let title = format!("whether {name} runs is not known: {door}");
-        (Severity::Unknown, title)
-    }
-}
-
-/// The state of its management API, as the end of a sentence.
-fn door(node: &NodeView<'_>, host: &str) -> String {
-    let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
-    match (node.known.door, kind) {
-        (Response::Refused, _) => format!("nothing listens on the management port of {host}"),
-        (Response::Mute, _) => {
-            format!("the management API of {host} accepts connections but does not answer")
-        }
-        (Response::Silent, _) => format!("the management port of {host} does not answer"),
-        (_, Some(FailureKind::Tls)) => format!("TLS to the management API of {host} fails"),
-        (_, Some(FailureKind::Unauthorized)) => {
-            format!("the management API of {host} refuses the user or the password")
-        }
-        (_, Some(FailureKind::Forbidden)) => {
-            format!("the management API of {host} denies this user access")
-        }
-        (Response::Speaks, _) => format!("the management API of {host} gives no usable answer"),
-        (Response::OtherUsers, _) => {
-            format!("the management API of {host} refuses a login that other members accept")
-        }
-        (_, Some(FailureKind::Secret)) => {
-            format!("the management API of {host} needs a password")
-        }
-        (Response::Unknown, Some(_)) => format!("the management API of {host} cannot be queried"),
-        (Response::Unknown | Response::Open, _) => {
-            format!("the management API of {host} has not been queried recently")
-        }
+        (Severity::Unknown, MemberFact::StateUnknown { node, door })
     }
 }
 
@@ -261,7 +222,7 @@ fn causes(node: &NodeView<'_>) -> Vec<Cause> {
     let host = node.host.map_or("its host", |host| host.name.as_str());
     match node.state {
         NodeState::AppStopped | NodeState::Down if has_left(node) => {
-            vec![Fact::Unlisted.into()]
+            vec![MemberFact::Unlisted.into()]
         }
         NodeState::AppStopped => {
             vec![Cause::not_known(format!(
@@ -271,10 +232,10 @@ fn causes(node: &NodeView<'_>) -> Vec<Cause> {
         }
         NodeState::Down => vec![down(node, host)],
         NodeState::Unreachable => vec![unreachable(node)],
-        NodeState::NotRunning => vec![unseen(node, host)],
+        NodeState::NotRunning => vec![unseen(node)],
         NodeState::Starting | NodeState::Restarting if is_forgotten(node) => {
             vec![
-                Fact::WaitsForFormerCluster.into(),
+                MemberFact::WaitsForFormerCluster.into(),
                 NextStep::from(LogText::Forgotten.remedy()).into(),
             ]
         }
@@ -283,10 +244,11 @@ fn causes(node: &NodeView<'_>) -> Vec<Cause> {
             let life = node.known.service.as_ref().and_then(|it| it.life.as_ref());
             let exit = life.and_then(|life| life.exit.as_ref());
             let why = exit.map_or(Why::NotKnown(None), |exit| {
-                Why::Fact(Fact::Exited {
+                let exited = MemberFact::Exited {
                     noun: "process",
                     exit: exit.clone(),
-                })
+                };
+                Why::Fact(exited.into())
             });
             let log = asks(node, ServiceNames::log_of);
             vec![Cause::from(why).then(format!("{log} on {host}"))]
@@ -321,7 +283,7 @@ fn down(node: &NodeView<'_>, host: &str) -> Cause {
     let exit = life.and_then(|life| life.exit.as_ref());
     // Container engines have no failed state; they report only how a container exited.
     if let Some(exit) = exit.filter(|_| result != "success" && noun(node) == "container") {
-        return Fact::Exited {
+        return MemberFact::Exited {
             noun: "container",
             exit: exit.clone(),
         }
@@ -329,14 +291,16 @@ fn down(node: &NodeView<'_>, host: &str) -> Cause {
     }
     match service.and_then(|service| service.unit.as_ref()) {
         Some(UnitState::Inactive) if matches!(result, "" | "success") => {
-            Fact::Stopped { noun: noun(node) }.into()
+            MemberFact::Stopped { noun: noun(node) }.into()
         }
-        Some(UnitState::Failed) if result == "start-limit-hit" => Fact::StartLimitHit.then(log()),
-        Some(UnitState::Failed) => Fact::ServiceFailed {
+        Some(UnitState::Failed) if result == "start-limit-hit" => {
+            MemberFact::StartLimitHit.then(log())
+        }
+        Some(UnitState::Failed) => MemberFact::ServiceFailed {
             exit: exit.cloned(),
         }
         .into(),
-        Some(UnitState::Deactivating) => Fact::Stopping { noun: noun(node) }.into(),
+        Some(UnitState::Deactivating) => MemberFact::Stopping { noun: noun(node) }.into(),
         Some(unit) if unit.is_missing() => Cause::not_known(format!(
             "read its log on {host}, and start it as before: it has no service"
         )),
@@ -348,26 +312,28 @@ fn down(node: &NodeView<'_>, host: &str) -> Cause {
 
 fn unreachable(node: &NodeView<'_>) -> Cause {
     Cause::unexplained(if node.known.down.is_empty() {
-        "no other member has lost it so far"
+        MemberFact::NotLostByPeers
     } else {
-        "the other members have lost it too"
+        MemberFact::LostByPeers
     })
 }
 
-fn unseen(node: &NodeView<'_>, host: &str) -> Cause {
-    let why = match &node.known.no_service {
-        _ if node.known.host.is_none() => {
-            let why = Why::NotKnown(Some("its host is not in your configuration".to_owned()));
-            return Cause::from(why).then("read its log, or ask whoever runs it");
-        }
+fn unseen(node: &NodeView<'_>) -> Cause {
+    let Some(host) = &node.known.host else {
+        return Cause::unexplained(MemberFact::HostUndeclared)
+            .then("read its log, or ask whoever runs it");
+    };
+    let seen = match &node.known.no_service {
         Some(failure) if failure.kind == FailureKind::NotConfigured => {
-            format!("no SSH is configured for {host}")
+            MemberFact::SshNotConfigured { host: host.clone() }
         }
-        Some(failure) => format!("SSH: {failure}"),
-        None => "what its host reports does not explain it".to_owned(),
+        Some(failure) => MemberFact::SshFails {
+            failure: failure.clone(),
+        },
+        None => MemberFact::HostExplainsNothing,
     };
     let status = asks(node, ServiceNames::status_of);
-    Cause::from(Why::NotKnown(Some(why))).then(format!("{status} on {host}"))
+    Cause::unexplained(seen).then(format!("{status} on {host}"))
 }
 
 fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<Cause> {
@@ -390,12 +356,12 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<Cause> {
             let services = node.host.map_or(&usual, |host| &host.services);
             Cause::not_known(format!("{} on {host}", services.tool("rabbitmqctl status")))
         }
-        (_, Some(FailureKind::Tls)) => Fact::TlsFails {
+        (_, Some(FailureKind::Tls)) => SourceFact::TlsFails {
             fault: TlsFault::of(fault.map_or("", |failure| failure.message.as_str())),
         }
         .into(),
         (_, Some(kind @ (FailureKind::Forbidden | FailureKind::Unauthorized))) => {
-            Fact::SourceFails { kind, is_api: true }.into()
+            SourceFact::SourceFails { kind, is_api: true }.into()
         }
         _ => return Vec::new(),
     };

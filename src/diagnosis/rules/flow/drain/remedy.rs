@@ -1,21 +1,19 @@
-//! The cause of each obstacle in words, and the step that removes it. Used by `drain`.
+//! The cause of each obstacle, and the step that removes it. Used by `drain`.
 
-use crate::causes::cause::{Cause, NextStep};
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Cause, NextStep, WithStep};
+use crate::facts::queues::Consumers;
+use crate::facts::{ClientFact, QueueFact};
 use crate::remedies::{client_remedy, next};
 use rmqtop_model::DeadLetter;
 use rmqtop_model::Keys;
 use rmqtop_model::QueueName;
 use rmqtop_model::Settings;
-use rmqtop_model::text::format::age;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{
     ConsumingClient, DrainObstacle, ErrorReason, IntoTree, MessageRates, Model, Moment, QueueFlow,
     Repeats, Rmqtop, Shown, Undrained,
 };
 use rmqtop_runbooks::{Advice, Runbook, Suggestion, advice};
 use std::collections::BTreeMap;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// A message that comes back no sooner than after this many seconds may have outlasted a timeout.
@@ -41,7 +39,7 @@ pub(super) fn causes(model: &Model, found: &Undrained<'_>, now: Moment) -> Vec<C
         DrainObstacle::TurnedAway(error) => {
             let remedy = client_remedy::advice(error, &model.aim);
             vec![
-                Fact::ClientErrors {
+                ClientFact::ClientErrors {
                     account: error.describe(),
                 }
                 .then(remedy),
@@ -52,43 +50,33 @@ pub(super) fn causes(model: &Model, found: &Undrained<'_>, now: Moment) -> Vec<C
             if queue.clients().iter().any(|it| it.is_blocked) =>
         {
             vec![
-                Fact::ConsumerBlocked { consumer: who }
+                QueueFact::ConsumerBlocked { consumer: who }
                     .then("end the alarm; then give publishing a connection of its own"),
             ]
         }
         DrainObstacle::Holding => vec![holding(model, queue)],
-        DrainObstacle::Hoarding => vec![Fact::ConsumerHoards { consumer: who }.then(
+        DrainObstacle::Hoarding => vec![QueueFact::ConsumerHoards { consumer: who }.then(
             "make it acknowledge each message when it is done, and restart it; what it holds is \
              delivered again",
         )],
         DrainObstacle::Loop(repeats) => looping(model, queue, *repeats, gap.as_deref(), now),
         DrainObstacle::Slow(pace) => vec![slow(model, queue, *pace)],
-        DrainObstacle::Rework(pace) => vec![rework(&who, *pace, gap.as_deref())],
+        DrainObstacle::Rework(pace) => vec![rework(who, *pace, gap.as_deref())],
         DrainObstacle::Unknown => vec![Cause::not_known(format!("read the log of {who}"))],
     }
 }
 
-/// `the consumer billing (user shop)`, as far as that is known.
-fn consumers(model: &Model, queue: &QueueFlow) -> String {
+fn consumers(model: &Model, queue: &QueueFlow) -> Consumers {
     let name = |client: &ConsumingClient| {
         let name = client.identity(model).name;
         // Without a name of its own, it goes by its user.
         let user = client.application.as_ref().and(client.user.as_ref());
         user.map_or_else(|| name.to_string(), |user| format!("{name} (user {user})"))
     };
-    let names: BTreeSet<String> = queue.clients().iter().map(name).into_set();
-    if names.is_empty() {
-        return "its consumer".to_owned();
+    Consumers {
+        labels: queue.clients().iter().map(name).into_set(),
+        others: queue.other_connections().len(),
     }
-    let others = queue.other_connections().len();
-    if names.len() + others == 1 {
-        return format!("the consumer {}", and(names));
-    }
-    let more = (others > 0).then(|| format!("{others} more"));
-    format!(
-        "the group of consumers {}",
-        and(names.into_iter().chain(more))
-    )
 }
 
 /// The command of a runbook for this queue.
@@ -132,14 +120,14 @@ fn absent(model: &Model, found: &Undrained<'_>, gap: Option<&str>, now: Moment) 
     };
     let start = format!("start the application that consumes it; {if_it_runs}");
     if queue.was_consumed {
-        return Fact::NoConsumer.then(start);
+        return QueueFact::NoConsumer.then(start);
     }
     let delete = advice!(
         "{}{}",
         on_queue(Runbook::QueueDelete, queue).run(&model.aim),
         needs_permission(model)
     );
-    let cause = Fact::NeverConsumed;
+    let cause = QueueFact::NeverConsumed;
     cause.then(advice!("{start}; if nobody needs its messages, {}", delete))
 }
 
@@ -162,8 +150,8 @@ fn closing(model: &Model, queue: &QueueFlow) -> Option<Advice> {
 fn holding(model: &Model, queue: &QueueFlow) -> Cause {
     let who = consumers(model, queue);
     let fact = match queue.figures.unacknowledged.unwrap_or(0) {
-        0 => Fact::ConsumerTakesNothing { consumer: who },
-        held => Fact::ConsumerHolds {
+        0 => QueueFact::ConsumerTakesNothing { consumer: who },
+        held => QueueFact::ConsumerHolds {
             consumer: who,
             held,
         },
@@ -198,12 +186,12 @@ fn looping(
             .run(&model.aim),
         needs_permission(model)
     );
-    let every = age(Duration::from_secs(repeats.gap));
+    let every = Duration::from_secs(repeats.gap);
     if repeats.gap >= LONG_JOB && is_dropped(model, queue, now) {
         return vec![
-            Fact::ConsumerDropped {
+            QueueFact::ConsumerDropped {
                 consumer: who,
-                every: Duration::from_secs(repeats.gap),
+                every,
             }
             .then(advice!(
                 "give it a heartbeat below the idle timeout of every proxy on its way, or raise \
@@ -217,11 +205,14 @@ fn looping(
         return vec![cause];
     }
     if let Some(gap) = gap.filter(|_| repeats.gap >= LONG_JOB) {
-        let seen = format!("a message comes back to {who} about every {every}");
+        let seen = QueueFact::ReturningMessage {
+            consumer: who,
+            every,
+        };
         let step = advice!("{gap}; if it has none, {}", aside);
         return vec![Cause::unexplained(seen).then(step)];
     }
-    let cause = Fact::Redelivers { consumer: who };
+    let cause = QueueFact::Redelivers { consumer: who };
     let aside = if repeats.gap >= LONG_JOB {
         advice!(
             "read in its log whether it is cut off during a long job, as for missed heartbeats, \
@@ -274,13 +265,9 @@ fn is_dropped(model: &Model, queue: &QueueFlow, now: Moment) -> bool {
     })
 }
 
-fn rework(who: &str, pace: MessageRates, gap: Option<&str>) -> Cause {
+fn rework(consumer: Consumers, pace: MessageRates, gap: Option<&str>) -> Cause {
     let gap = gap.map(|gap| format!("; if the broker closes its channel, {gap}"));
-    Fact::RepeatsWork {
-        consumer: who.to_owned(),
-        pace,
-    }
-    .then(format!(
+    QueueFact::RepeatsWork { consumer, pace }.then(format!(
         "its log says why it requeues messages or loses its channel{}",
         gap.unwrap_or_default()
     ))
@@ -293,7 +280,7 @@ fn slow(model: &Model, queue: &QueueFlow, pace: MessageRates) -> Cause {
 
     let consumers = queue.figures.consumers.unwrap_or(0);
     if consumers == 0 {
-        return Fact::SlowPollers { pace }
+        return QueueFact::SlowPollers { pace }
             .then(format!("make them fetch {faster}, or let them subscribe"));
     }
     let step = if queue.settings().has_single_active_consumer {
@@ -305,7 +292,7 @@ fn slow(model: &Model, queue: &QueueFlow, pace: MessageRates) -> Cause {
         let needed = (consumers as f64 * factor).floor() + 1.0;
         format!("run at least {needed:.0} consumers instead of {consumers}, or make them {faster}")
     };
-    Fact::SlowConsumers { pace }.then(step)
+    QueueFact::SlowConsumers { pace }.then(step)
 }
 
 /// From 4.3 on, a consumer that times out is cancelled without a word in the log.
@@ -317,11 +304,8 @@ fn timed_out(queue: &QueueFlow, repeats: Repeats) -> Option<Cause> {
     if repeats.gap + 10 < timeout.as_secs() || repeats.gap < LONG_JOB {
         return None;
     }
-    let seen = format!(
-        "a message comes back about every {}, and the queue's consumer timeout is {}",
-        age(Duration::from_secs(repeats.gap)),
-        age(timeout)
-    );
+    let every = Duration::from_secs(repeats.gap);
+    let seen = QueueFact::ReturnsAfterTimeout { every, timeout };
     Some(Cause::unexplained(seen).then(
         "if its jobs take that long, raise `consumer-timeout` in the queue's policy or arguments, \
          and lower its prefetch",
@@ -333,7 +317,7 @@ pub(crate) fn silent_client(model: &Model, clients: &[ConsumingClient]) -> Optio
     let client = clients
         .iter()
         .find(|client| client.heartbeat == Some(0) && client.silent_for >= Some(LONG_SILENCE))?;
-    let fact = Fact::SilentConnection {
+    let fact = QueueFact::SilentConnection {
         client: client.describe(model),
         silence: Duration::from_secs(client.silent_for?),
     };
@@ -349,24 +333,15 @@ pub(crate) fn silent_client(model: &Model, clients: &[ConsumingClient]) -> Optio
 }
 
 /// Which consumers still send heartbeats. That rules out a dead connection.
-pub(super) fn heartbeats(model: &Model, queue: &QueueFlow) -> Option<String> {
+pub(super) fn heartbeats(model: &Model, queue: &QueueFlow) -> Option<QueueFact> {
     let is_alive = |client: &&ConsumingClient| {
         client.heartbeat > Some(0)
             && client.silent_for.is_some()
             && client.silent_for <= client.heartbeat
     };
-    let alive: Vec<String> = queue
-        .clients()
-        .iter()
-        .filter(is_alive)
-        .map(|client| client.describe(model))
-        .collect();
-    (!alive.is_empty()).then(|| {
-        format!(
-            "the broker still receives data from {}",
-            and(alive.into_iter().into_set())
-        )
-    })
+    let alive = queue.clients().iter().filter(is_alive);
+    let clients = alive.map(|client| client.describe(model)).into_set();
+    (!clients.is_empty()).then_some(QueueFact::LiveConnections { clients })
 }
 
 /// The queues whose dead letters arrive in this one, as far as their policies or samples show.
@@ -432,5 +407,5 @@ pub(crate) fn of_dead_letters(model: &Model, queue: &QueueFlow, now: Moment) -> 
         on_queue(Runbook::QueueReplay, queue).run(&model.aim),
         needs_permission(model)
     );
-    Some(Fact::HoldsDeadLetters { sources }.then(step))
+    Some(QueueFact::HoldsDeadLetters { sources }.then(step))
 }

@@ -1,7 +1,7 @@
 //! Owns the reasons why a load balancer rejects clients, derived from its servers, the members
 //! behind them, and what the other load balancers see. If none applies, no cause is given here.
 
-use crate::causes::fact::Fact;
+use crate::facts::{Fact, HaproxyFact, MemberFact};
 use rmqtop_model::{
     Backend, BalancerReport, Entrance, Frontend, HostEntry, HostName, IntoTree, Model, Moment,
     NodeName, NodeState, Response, ServerRow, ServerStatus,
@@ -9,15 +9,15 @@ use rmqtop_model::{
 use std::collections::BTreeSet;
 
 /// Why a frontend is closed.
-pub(super) fn of_closed(report: &BalancerReport, frontend: &Frontend) -> Fact {
+pub(super) fn of_closed(report: &BalancerReport, frontend: &Frontend) -> HaproxyFact {
     let all_closed = report
         .frontends
         .iter()
         .all(|each| each.entrance() == Entrance::Closed);
     match frontend.status.raw() {
-        "PAUSED" => Fact::FrontendPaused,
-        _ if all_closed => Fact::HaproxyStopping,
-        _ => Fact::FrontendShutDown,
+        "PAUSED" => HaproxyFact::FrontendPaused,
+        _ if all_closed => HaproxyFact::HaproxyStopping,
+        _ => HaproxyFact::FrontendShutDown,
     }
 }
 
@@ -30,49 +30,40 @@ pub(super) fn of_none_left(
 ) -> Vec<Fact> {
     let servers = &backend.servers;
     if servers.is_empty() {
-        return vec![Fact::NoServerLines {
-            backend: backend.name.clone(),
-        }];
+        let backend = backend.name.clone();
+        return vec![HaproxyFact::NoServerLines { backend }.into()];
     }
     let all = |is: &dyn Fn(&ServerRow) -> bool| servers.iter().all(is);
-    let conditions = [
-        (no_member_runs(model, now), Fact::NoMemberRuns),
-        (
-            all(&|server| {
-                let behind = model.member_behind(&on.name, server);
-                behind.is_some_and(|(node, _)| model.node(node, now).draining == Some(true))
-            }),
-            Fact::AllMembersDrained,
-        ),
-        (every_member_refuses(model, now), Fact::AllMembersRefuse),
-        (
-            all(&|server| server.status == ServerStatus::MaintByResolution),
-            Fact::ServerNamesUnresolved {
-                host: on.name.clone(),
-            },
-        ),
-        (
-            all(&|server| server.weight == Some(0)),
-            Fact::AllWeightsZero,
-        ),
-        (
-            all(&|server| {
-                let status = &server.status;
-                matches!(status, ServerStatus::Maint | ServerStatus::Drain(_))
-                    && server.tracks.is_none()
-                    && server.agent.is_none()
-            }),
-            taken_out(servers),
-        ),
-        (
-            all(&|server| matches!(server.status, ServerStatus::DownByAgent)),
-            Fact::AllAgentsDown,
-        ),
-    ];
-    let mut causes: Vec<Fact> = conditions
-        .into_iter()
-        .filter_map(|(holds, words)| holds.then_some(words))
-        .collect();
+    let mut causes: Vec<Fact> = Vec::new();
+    if no_member_runs(model, now) {
+        causes.push(MemberFact::NoMemberRuns.into());
+    }
+    if all(&|server| {
+        let behind = model.member_behind(&on.name, server);
+        behind.is_some_and(|(node, _)| model.node(node, now).draining == Some(true))
+    }) {
+        causes.push(MemberFact::AllMembersDrained.into());
+    }
+    if every_member_refuses(model, now) {
+        causes.push(MemberFact::AllMembersRefuse.into());
+    }
+    if all(&|server| server.status == ServerStatus::MaintByResolution) {
+        let host = on.name.clone();
+        causes.push(HaproxyFact::ServerNamesUnresolved { host }.into());
+    }
+    if all(&|server| server.weight == Some(0)) {
+        causes.push(HaproxyFact::AllWeightsZero.into());
+    }
+    if all(&|server| {
+        matches!(server.status, ServerStatus::Maint | ServerStatus::Drain(_))
+            && server.tracks.is_none()
+            && server.agent.is_none()
+    }) {
+        causes.push(taken_out(servers).into());
+    }
+    if all(&|server| server.status == ServerStatus::DownByAgent) {
+        causes.push(HaproxyFact::AllAgentsDown.into());
+    }
     // Only a check that fails at TCP has not reached its broker.
     let is_unreached = |server: &ServerRow| {
         server
@@ -81,18 +72,18 @@ pub(super) fn of_none_left(
             .is_some_and(|code| code.raw().starts_with("L4"))
     };
     if all(&|server| server.status.is_down() && is_unreached(server)) {
-        causes.extend(cut_off(model, on, backend, now));
+        causes.extend(cut_off(model, on, backend, now).map(Fact::from));
     }
     causes
 }
 
 /// `disabled` in haproxy.cfg looks like MAINT set by a person; only a person can set DRAIN.
-fn taken_out(servers: &[ServerRow]) -> Fact {
+fn taken_out(servers: &[ServerRow]) -> HaproxyFact {
     let mut all = servers.iter();
     if all.any(|server| server.status == ServerStatus::Maint) {
-        Fact::AllServersDisabled
+        HaproxyFact::AllServersDisabled
     } else {
-        Fact::AllServersDrained
+        HaproxyFact::AllServersDrained
     }
 }
 
@@ -112,7 +103,7 @@ fn every_member_refuses(model: &Model, now: Moment) -> bool {
 
 /// The cause to report if the members behind its servers are running and another load balancer can
 /// reach them.
-fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Option<Fact> {
+fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Option<HaproxyFact> {
     let behind: BTreeSet<&NodeName> = backend
         .servers
         .iter()
@@ -136,7 +127,7 @@ fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Opt
         .filter(reaches)
         .cloned()
         .collect();
-    (!others.is_empty()).then(|| Fact::BalancerCutOff {
+    (!others.is_empty()).then(|| HaproxyFact::BalancerCutOff {
         host: on.name.clone(),
         others,
     })

@@ -2,7 +2,8 @@
 //! one of the three kinds of `maxconn` is reached.
 
 use super::{cause, is_reserve};
-use crate::causes::fact::Fact;
+use crate::facts::HaproxyFact;
+use crate::facts::haproxy::Maxconn;
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
 use crate::remedies::next;
@@ -10,7 +11,8 @@ use crate::rules::front::balancer;
 use crate::rules::{Rule, holder};
 use rmqtop_model::haproxy::server_mapping::port_of;
 use rmqtop_model::{
-    Backend, BalancerReport, Entrance, Front, Frontend, HostEntry, Model, Moment, Route, Subject,
+    Backend, BalancerReport, Entrance, Front, Frontend, HostEntry, HostName, Model, Moment, Route,
+    Subject,
 };
 use rmqtop_runbooks::advice;
 
@@ -36,13 +38,15 @@ pub(super) fn shut(
         };
         if model.expects_http(host, backend) {
             let (on, name) = (&host.name, &backend.name);
-            let title =
-                format!("HAProxy on {on} expects HTTP at {name}: no AMQP client gets through");
+            let title = HaproxyFact::HttpExpected {
+                host: on.clone(),
+                backend: name.clone(),
+            };
             let reload = next::order(model, host, Front::Haproxy, "reload");
             found.retain(|finding| finding.subject != subject);
             found.push(
                 Finding::new(Rule::H3, gravity, subject, title)
-                    .causes([Fact::HttpMode])
+                    .causes([HaproxyFact::HttpMode])
                     .step(advice!(
                         "put `mode tcp` into {name}, and into its frontend if it has one, on \
                          {on}; then {}",
@@ -52,7 +56,8 @@ pub(super) fn shut(
         } else if let Some(finding) = wrong_port(model, host, backend, gravity, now) {
             found.retain(|finding| finding.subject != subject);
             found.push(finding);
-        } else if let Some((title, cause)) = full(host, report, backend) {
+        } else if let Some((title, limit)) = full(host, report, backend) {
+            let cause = HaproxyFact::MaxconnReached { limit };
             found.retain(|finding| finding.subject != subject);
             found.push(Finding::new(Rule::H3, gravity, subject, title).causes([cause]));
         }
@@ -61,7 +66,7 @@ pub(super) fn shut(
     let holder =
         limit.and_then(|_| holder::among(model, now, |row| row.route != Some(Route::Direct)));
     if let Some(((holder, limit), finding)) = holder.zip(limit).zip(found.first_mut()) {
-        finding.evidence.push(holder.to_string().into());
+        finding.evidence.push(holder.fact().into());
         finding.causes.extend(holder.capping(model, limit));
     }
     found
@@ -98,12 +103,15 @@ fn wrong_port(
         .iter()
         .find(|listener| listener.port == port)?;
     let (on, name) = (&host.name, &backend.name);
-    let title = format!("HAProxy on {on} sends AMQP clients to port {port}: none gets through");
+    let title = HaproxyFact::WrongBackendPort {
+        host: on.clone(),
+        port,
+    };
     let subject = Subject::Proxy {
         balancer: on.clone(),
         name: name.clone(),
     };
-    let cause = Fact::OtherProtocol {
+    let cause = HaproxyFact::OtherProtocol {
         entrance,
         port,
         protocol: listener.protocol.clone(),
@@ -139,26 +147,67 @@ pub(crate) fn closed(model: &Model, now: Moment) -> Option<Root> {
     })
 }
 
-/// The title and the cause, if the whole process or all servers are at their limit.
-fn full(host: &HostEntry, report: &BalancerReport, backend: &Backend) -> Option<(String, Fact)> {
-    let (on, name) = (&host.name, &backend.name);
+/// The title and the limit, if the whole process or all servers have reached theirs.
+fn full(
+    host: &HostEntry,
+    report: &BalancerReport,
+    backend: &Backend,
+) -> Option<(HaproxyFact, Maxconn)> {
+    let is_full = backend.is_full();
+    let host = host.name.clone();
+    let backend = backend.name.clone();
     if let Some(limit) = report.full_at {
-        return Some((
-            format!(
-                "HAProxy on {on} is full: {limit} connections in total; new clients of {name} wait"
-            ),
-            Fact::MaxconnReached {
-                limit: "the `maxconn` of its `global` section",
-            },
-        ));
+        let title = HaproxyFact::HaproxyFull {
+            host,
+            backend,
+            limit,
+        };
+        return Some((title, Maxconn::Global));
     }
-    backend.is_full().then(|| {
-        (
-            format!("every server of {name} is full on {on}: new clients wait"),
-            Fact::MaxconnReached {
-                limit: "the `maxconn` of its `server` lines",
+    is_full.then_some((HaproxyFact::ServersFull { host, backend }, Maxconn::Servers))
+}
+
+/// The title and the cause, unless the frontend is open.
+fn obstacle(
+    host: HostName,
+    report: &BalancerReport,
+    row: &Frontend,
+) -> Option<(HaproxyFact, Option<HaproxyFact>)> {
+    let frontend = row.name.clone();
+    let status = row.status.clone();
+    Some(match row.entrance() {
+        Entrance::Open => return None,
+        Entrance::Closed => (
+            HaproxyFact::FrontendClosed {
+                host,
+                frontend,
+                status,
             },
-        )
+            Some(cause::of_closed(report, row)),
+        ),
+        Entrance::Full if row.session_limit == Some(0) => (
+            HaproxyFact::FrontendWithoutRoom { host, frontend },
+            Some(HaproxyFact::MaxconnZero),
+        ),
+        Entrance::Full => (
+            HaproxyFact::FrontendFull {
+                host,
+                frontend,
+                sessions: row.sessions,
+                limit: row.session_limit,
+            },
+            Some(HaproxyFact::MaxconnReached {
+                limit: Maxconn::Frontend,
+            }),
+        ),
+        Entrance::Unknown => (
+            HaproxyFact::FrontendUnknown {
+                host,
+                frontend,
+                status,
+            },
+            None,
+        ),
     })
 }
 
@@ -174,48 +223,15 @@ fn frontends(
         .iter()
         .any(|each| each.entrance() == Entrance::Open);
     let finding = |frontend: &&Frontend| {
-        let (name, on) = (&frontend.name, &host.name);
-        let count = |n: Option<u64>| n.map_or_else(|| "?".to_owned(), |n| n.to_string());
-        let sessions = format!(
-            "{} of {} sessions",
-            count(frontend.sessions),
-            count(frontend.session_limit)
-        );
-        let (title, cause) = match frontend.entrance() {
-            Entrance::Open => return None,
-            Entrance::Closed => (
-                format!(
-                    "HAProxy on {on} accepts no clients at {name}: it is {}",
-                    frontend.status
-                ),
-                Some(cause::of_closed(report, frontend)),
-            ),
-            Entrance::Full if frontend.session_limit == Some(0) => (
-                format!("HAProxy on {on} accepts no clients at {name}: its `maxconn` is 0"),
-                Some(Fact::MaxconnZero),
-            ),
-            Entrance::Full => (
-                format!("HAProxy on {on} is full at {name}: {sessions}; new clients wait"),
-                Some(Fact::MaxconnReached {
-                    limit: "its `maxconn`",
-                }),
-            ),
-            Entrance::Unknown => (
-                format!(
-                    "whether HAProxy on {on} accepts clients at {name} is not known: it says {}",
-                    frontend.status
-                ),
-                None,
-            ),
-        };
+        let (title, cause) = obstacle(host.name.clone(), report, frontend)?;
         let severity = match (frontend.entrance(), any_open) {
             (Entrance::Unknown, _) => Severity::Unknown,
             (_, true) => Severity::Warning,
             (_, false) => gravity,
         };
         let subject = Subject::Proxy {
-            balancer: on.clone(),
-            name: name.clone(),
+            balancer: host.name.clone(),
+            name: frontend.name.clone(),
         };
         Some(Finding::new(Rule::H3, severity, subject, title).causes(cause))
     };

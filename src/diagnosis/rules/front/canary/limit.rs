@@ -1,6 +1,7 @@
 //! Owns S11: the brokers refuse the canary because of a limit that holds for other clients too.
 
 use super::{by_reason, ways};
+use crate::facts::VipFact;
 use crate::findings::Severity;
 use crate::findings::finding::{Finding, Root};
 use crate::rules::Rule;
@@ -20,12 +21,11 @@ pub(super) fn reached(model: &Model, now: Moment) -> Option<Finding> {
         .collect();
     let failures = greetings.iter().filter_map(Greeting::failure);
     let failures: Vec<&SourceFailure> = failures.filter(|it| is_reached(it)).collect();
-    let (severity, who) = if greetings.iter().any(|it| matches!(it, Greeting::Served(_))) {
-        (Severity::Warning, "some brokers")
+    let (severity, title) = if greetings.iter().any(|it| matches!(it, Greeting::Served(_))) {
+        (Severity::Warning, VipFact::SomeAtConnectionLimit)
     } else {
-        (Severity::Critical, "the brokers")
+        (Severity::Critical, VipFact::AllAtConnectionLimit)
     };
-    let title = format!("{who} refuse new clients: a connection limit is reached");
     let finding = Finding::new(Rule::S11, severity, model.subject(), title)
         .evidence(by_reason(&failures))
         .follows(Root::new(Rule::S11, Subject::Clients));

@@ -1,12 +1,13 @@
 //! D19 without a canary: the VIP is in place and its HAProxy serves, but its port accepts no connection from here.
 
 use crate::causes::cause::Cause;
+use crate::facts::VipFact;
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::rules::Rule;
 use crate::rules::symptoms::ports;
 use rmqtop_model::haproxy::server_mapping;
-use rmqtop_model::text::words::{and, count};
+use rmqtop_model::text::words::and;
 use rmqtop_model::{Model, Moment, Reach, SourceKind, Subject, VipVerdict, VipView, Without};
 use std::time::Duration;
 
@@ -49,13 +50,13 @@ pub(super) fn closed(model: &Model, vip: &VipView, now: Moment) -> Option<Findin
         _ => Severity::Info,
     };
     let hosts = and(model.inventory.vrrp_hosts().map(|host| &host.name));
-    let cause = Cause::unexplained("HAProxy is up");
-    let title = format!("port {port} of the VIP {address} accepts no connection from this machine");
+    let cause = Cause::unexplained(VipFact::HaproxyUp);
+    let title = VipFact::VipPortClosed { address, port };
     let finding = Finding::new(Rule::D19, severity, Subject::Vip(address), title)
-        .evidence([format!(
-            "{holder} holds it, and its HAProxy has {}",
-            count(sessions, "session")
-        )])
+        .evidence([VipFact::HolderSessions {
+            holder: holder.clone(),
+            sessions,
+        }])
         .causes([cause.then(format!(
             "look for port {port} in the firewall on {hosts} (`nft list ruleset`, `iptables -S`), \
              and compare the `bind` lines of haproxy.cfg with `ss -ltn`"

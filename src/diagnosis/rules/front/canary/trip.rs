@@ -1,12 +1,13 @@
 //! Owns S9: clients can connect, but the canary's message does not come back.
 
 use super::ways;
-use crate::causes::fact::Fact;
+use crate::causes::cause::WithStep;
+use crate::facts::vip::ClientEndpoint;
+use crate::facts::{SourceFact, VipFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Severity, is_blind};
 use crate::rules::Rule;
 use rmqtop_model::inventory::CANARY_PERMISSIONS;
-use rmqtop_model::text::words::and;
 use rmqtop_model::{Denial, DenialReason, Greeting, Model, Moment, RoundTrip, Subject};
 use rmqtop_runbooks::Runbook;
 use std::collections::BTreeMap;
@@ -15,13 +16,13 @@ use std::collections::BTreeMap;
 const QUEUE: &str = "queue 'rmqtop.canary.";
 const EXCHANGE: &str = "exchange 'amq.default'";
 
-/// The current round trips, each with its path in words.
-fn all(model: &Model, now: Moment) -> Vec<(String, &RoundTrip)> {
-    let trips = ways(model).filter_map(|(way, words)| {
+/// The current round trips, each with its path.
+fn all(model: &Model, now: Moment) -> Vec<(ClientEndpoint, &RoundTrip)> {
+    let trips = ways(model).filter_map(|(way, place)| {
         let Greeting::Served(report) = model.greeting(&way, now)? else {
             return None;
         };
-        Some((words, report.round_trip.as_ref()?))
+        Some((place, report.round_trip.as_ref()?))
     });
     trips.collect()
 }
@@ -29,7 +30,7 @@ fn all(model: &Model, now: Moment) -> Vec<(String, &RoundTrip)> {
 /// S9.
 pub(super) fn stuck(model: &Model, now: Moment) -> Option<Finding> {
     let trips = all(model, now);
-    let mut places: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    let mut reasons: BTreeMap<String, (&RoundTrip, Vec<ClientEndpoint>)> = BTreeMap::new();
     let mut root = Root::majority(model);
     for (place, trip) in &trips {
         match trip {
@@ -42,21 +43,24 @@ pub(super) fn stuck(model: &Model, now: Moment) -> Option<Finding> {
             },
             RoundTrip::Failed(_) => {}
         }
-        places.entry(trip.failure()?).or_default().push(place);
+        let (_, at) = reasons.entry(trip.failure()?).or_insert((trip, Vec::new()));
+        at.push(place.clone());
     }
-    let failed: Vec<&str> = places.values().flatten().copied().collect();
-    let (severity, through) = match failed.len() {
+    let failed: Vec<ClientEndpoint> = reasons.values().flat_map(|(_, at)| at).cloned().collect();
+    let (severity, title) = match failed.len() {
         0 => return None,
         // One slow answer may be a busy moment.
         several if several > 1 && several == trips.len() => {
-            (Severity::Critical, "on any path".to_owned())
+            (Severity::Critical, VipFact::AllTripsFail)
         }
-        _ => (Severity::Warning, format!("at {}", and(failed))),
+        _ => (Severity::Warning, VipFact::TripsFail { at: failed }),
     };
-    let title = format!("clients can connect, but no message gets through {through}");
-    let lines = places
-        .iter()
-        .map(|(why, places)| format!("{}: {why}", and(places)));
+    let lines = reasons
+        .into_values()
+        .map(|(trip, at)| VipFact::TripFailure {
+            at,
+            trip: trip.clone(),
+        });
     Some(
         Finding::new(Rule::S9, severity, model.subject(), title)
             .evidence(lines)
@@ -68,17 +72,18 @@ pub(super) fn stuck(model: &Model, now: Moment) -> Option<Finding> {
 /// show what it was refused elsewhere.
 pub(super) fn denied(model: &Model, now: Moment) -> Option<Finding> {
     let trips = all(model, now);
-    let mut denied = trips
-        .iter()
-        .filter(|(_, it)| matches!(it, RoundTrip::Denied(_)));
     let refusal = if trips.is_empty() {
         let denials = model.ongoing_denials(now);
         let own = denials.iter().find(|it| is_own(model, &it.denial))?;
-        format!("a broker's log: {}", own.denial.line)
+        let line = own.denial.line.clone();
+        VipFact::CanaryRefusalLogged { line }
     } else {
-        denied.next()?.1.failure()?
+        trips.iter().find_map(|(_, trip)| match trip {
+            RoundTrip::Denied(said) => Some(VipFact::CanaryRefusal { said: said.clone() }),
+            RoundTrip::Done { .. } | RoundTrip::Blocked(_) | RoundTrip::Failed(_) => None,
+        })?
     };
-    let title = "the canary's user may not send its message";
+    let title = VipFact::CanaryMayNotSend;
     let [configure, write, read] = CANARY_PERMISSIONS;
     let grant = Runbook::PermissionSet
         .command()
@@ -88,7 +93,7 @@ pub(super) fn denied(model: &Model, now: Moment) -> Option<Finding> {
         .option("configure", configure)
         .option("write", write)
         .option("read", read);
-    let cause = Fact::CanaryLacksPermission.then(grant.run(&model.aim));
+    let cause = SourceFact::CanaryLacksPermission.then(grant.run(&model.aim));
     let finding = Finding::new(Rule::S6, Severity::Warning, model.subject(), title);
     Some(finding.evidence([refusal]).causes([cause]))
 }

@@ -5,7 +5,7 @@
 use super::Sight;
 use super::repair::{HttpAnswer, http_answer};
 use crate::causes::cause::Evidence;
-use crate::causes::fact::Fact;
+use crate::facts::{Fact, HaproxyFact, MemberFact};
 use crate::findings::finding::Finding;
 use rmqtop_model::changes::span;
 use rmqtop_model::haproxy::server_mapping::port_of;
@@ -29,7 +29,7 @@ pub(super) fn explained(finding: Finding, causes: Vec<Fact>, next: &str) -> Find
 /// What to check if no cause is known.
 pub(super) fn next(sights: &[Sight<'_>]) -> String {
     let hosts: BTreeSet<_> = sights.iter().map(|sight| sight.on).into_set();
-    let places: BTreeSet<String> = sights.iter().map(place).into_set();
+    let places: BTreeSet<Shown> = sights.iter().map(place).into_set();
     format!(
         "connect from {} to {}, and compare the `server` line in haproxy.cfg",
         and(hosts),
@@ -38,18 +38,19 @@ pub(super) fn next(sights: &[Sight<'_>]) -> String {
 }
 
 /// The address of a server.
-fn place(sight: &Sight<'_>) -> String {
+fn place(sight: &Sight<'_>) -> Shown {
     let address = sight.server.address.as_ref();
-    address.map_or_else(|| sight.server.name.to_string(), ToString::to_string)
+    address.unwrap_or(&sight.server.name).clone()
 }
 
 /// The address that HAProxy checks.
-fn checked_place(model: &Model, sight: &Sight<'_>) -> String {
+fn checked_place(model: &Model, sight: &Sight<'_>) -> Shown {
     let place = place(sight);
     match model.check_port(sight.on, sight.backend, sight.server) {
         Some(port) => {
-            let host = place.rsplit_once(':').map_or(place.as_str(), |(it, _)| it);
-            format!("{host}:{port}")
+            let address = place.raw();
+            let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+            Shown::new(&format!("{host}:{port}"))
         }
         None => place,
     }
@@ -67,12 +68,13 @@ pub(super) fn of_still_up(up: &[Sight<'_>]) -> Vec<Fact> {
     let passed =
         on(&|sight| sight.server.status == ServerStatus::Up(None) && code(sight) == Some("L4OK"));
     [
-        unchecked.map(|hosts| Fact::Unchecked { hosts }),
-        failing.map(|hosts| Fact::ChecksFailing { hosts }),
-        passed.map(|hosts| Fact::CheckOnlyConnects { hosts }),
+        unchecked.map(|hosts| HaproxyFact::Unchecked { hosts }),
+        failing.map(|hosts| HaproxyFact::ChecksFailing { hosts }),
+        passed.map(|hosts| HaproxyFact::CheckOnlyConnects { hosts }),
     ]
     .into_iter()
     .flatten()
+    .map(Fact::from)
     .collect()
 }
 
@@ -97,25 +99,25 @@ pub(super) fn of_down(
 ) -> Vec<Fact> {
     if let Some(node) = node {
         if node.state.is_away() {
-            return vec![Fact::MemberAway {
+            let away = MemberFact::MemberAway {
                 node: node.name.clone(),
                 state: node.state,
-            }];
+            };
+            return vec![away.into()];
         }
         if node.draining == Some(true) {
-            return vec![Fact::MemberDrained {
-                node: node.name.clone(),
-            }];
+            let node = node.name.clone();
+            return vec![MemberFact::MemberDrained { node }.into()];
         }
     }
-    let mut causes: Vec<Fact> = Vec::new();
+    let mut causes = Vec::new();
     let other = up.iter().find(|seen| {
         let (own, elsewhere) = (down.first().map(place), place(seen));
         seen.server.address.is_some() && own.is_some_and(|own| own != elsewhere)
     });
     if let (Some(other), Some(first)) = (other, down.first().filter(|s| s.server.address.is_some()))
     {
-        causes.push(Fact::AddressesDiffer {
+        causes.push(HaproxyFact::AddressesDiffer {
             one: (place(first), first.on.clone()),
             other: (place(other), other.on.clone()),
         });
@@ -124,7 +126,7 @@ pub(super) fn of_down(
         let cause = of_one(model, node, sight, up);
         causes.extend(cause.filter(|cause| !causes.contains(cause)));
     }
-    causes
+    causes.into_iter().map(Fact::from).collect()
 }
 
 /// The cause according to the last check of one load balancer. Codes: management guide 9.1, `check_status`.
@@ -133,41 +135,36 @@ fn of_one(
     node: Option<&NodeView<'_>>,
     sight: &Sight<'_>,
     up: &[Sight<'_>],
-) -> Option<Fact> {
+) -> Option<HaproxyFact> {
     let server = sight.server;
     let from = sight.on.clone();
     if server.status == ServerStatus::DownByAgent {
-        return Some(Fact::AgentSaysDown { from });
+        return Some(HaproxyFact::AgentSaysDown { from });
     }
     if let Some(tracked) = server.tracks.clone() {
-        return Some(Fact::TracksDownServer { tracked });
+        return Some(HaproxyFact::TracksDownServer { tracked });
     }
-    let text = server.check_text.as_ref().map_or("", Shown::as_str);
-    let said = if text.is_empty() {
-        String::new()
-    } else {
-        format!(": {text}")
-    };
-    let lower = text.to_lowercase();
+    let said = server.check_text.clone().unwrap_or_default();
+    let lower = said.as_str().to_lowercase();
     let to = checked_place(model, sight);
     if let Some(answer) = http_answer(sight) {
         return Some(match answer {
-            HttpAnswer::RefusedLogin => Fact::CheckLoginRefused { said },
-            HttpAnswer::NoSuchPath => Fact::CheckPathMissing { said },
-            HttpAnswer::Unhealthy => Fact::CheckSaysUnhealthy { said },
+            HttpAnswer::RefusedLogin => HaproxyFact::CheckLoginRefused { said },
+            HttpAnswer::NoSuchPath => HaproxyFact::CheckPathMissing { said },
+            HttpAnswer::Unhealthy => HaproxyFact::CheckSaysUnhealthy { said },
         });
     }
     Some(match code(sight)? {
-        _ if is_refused(sight) && to != place(sight) => Fact::CheckPortRefused { from, to },
+        _ if is_refused(sight) && to != place(sight) => HaproxyFact::CheckPortRefused { from, to },
         _ if is_refused(sight) => refused(model, node, sight, up),
         "L4CON" if lower.contains("route") || lower.contains("unreachable") => {
-            Fact::CheckHasNoRoute { from, to }
+            HaproxyFact::CheckHasNoRoute { from, to }
         }
-        "L4TOUT" => Fact::CheckTimesOut { from, to },
-        code if code.starts_with("L6") => Fact::CheckHandshakeFails { from, to, said },
-        code if code.starts_with("L7") => Fact::CheckGetsOtherAnswer { from, to, said },
+        "L4TOUT" => HaproxyFact::CheckTimesOut { from, to },
+        code if code.starts_with("L6") => HaproxyFact::CheckHandshakeFails { from, to, said },
+        code if code.starts_with("L7") => HaproxyFact::CheckGetsOtherAnswer { from, to, said },
         // HAProxy reports its own lack of sockets so, and also a peer that resets the connection.
-        "SOCKERR" => Fact::CheckSocketError { from, said },
+        "SOCKERR" => HaproxyFact::CheckSocketError { from, said },
         _ => return None,
     })
 }
@@ -178,26 +175,26 @@ fn refused(
     node: Option<&NodeView<'_>>,
     sight: &Sight<'_>,
     up: &[Sight<'_>],
-) -> Fact {
+) -> HaproxyFact {
     let from = sight.on.clone();
     let to = place(sight);
     let Some(node) = node.filter(|node| node.state == NodeState::Running) else {
-        return Fact::CheckRefused { from, to };
+        return HaproxyFact::CheckRefused { from, to };
     };
     let passed = up.iter().filter(|sight| code(sight) == Some("L4OK"));
     let others = Vec::from_iter(passed.map(|sight| sight.on.clone()).into_set());
     match (model.amqp_ports(&node.name), port_of(sight.server)) {
-        (None, _) if model.listeners.contains_key(&node.name) => Fact::NoAmqpListener {
+        (None, _) if model.listeners.contains_key(&node.name) => HaproxyFact::NoAmqpListener {
             node: node.name.clone(),
         },
-        (Some(ports), Some(port)) if !ports.contains(&port) => Fact::WrongServerPort {
+        (Some(ports), Some(port)) if !ports.contains(&port) => HaproxyFact::WrongServerPort {
             port,
             node: node.name.clone(),
             listens: ports.into_iter().collect(),
         },
-        _ if !others.is_empty() => Fact::CheckRefusedHere { from, to, others },
-        _ if node.known.door == Response::Refused => Fact::AllPortsRefuse { from, to },
-        _ => Fact::CheckRefused { from, to },
+        _ if !others.is_empty() => HaproxyFact::CheckRefusedHere { from, to, others },
+        _ if node.known.door == Response::Refused => HaproxyFact::AllPortsRefuse { from, to },
+        _ => HaproxyFact::CheckRefused { from, to },
     }
 }
 

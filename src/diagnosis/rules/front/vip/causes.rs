@@ -1,8 +1,8 @@
 //! Owns the reasons for a VIP's location, derived from each host's keepalived, instance, interface
 //! and checks. If none applies, it suggests what to check next.
 
-use crate::causes::cause::Cause;
-use crate::causes::fact::Fact;
+use crate::causes::cause::{Cause, WithStep};
+use crate::facts::VipFact;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
     CheckScript, Daemon, FailureKind, HostEntry, HostName, IntoTree, Model, Moment, Ordered,
@@ -39,11 +39,11 @@ pub(super) fn of_none(model: &Model, address: IpAddr, now: Moment) -> Vec<Cause>
     let hosts: Vec<&HostEntry> = model.inventory.vrrp_hosts().collect();
     let nowhere = |host: &&HostEntry| model.has_no_instance(&host.name, address, now);
     if !hosts.is_empty() && hosts.iter().all(nowhere) {
-        return vec![Fact::NoInstance { address }.into()];
+        return vec![VipFact::NoInstance { address }.into()];
     }
     if !hosts.is_empty() && hosts.iter().all(|host| has_no_file(model, host, now)) {
         return vec![
-            Fact::NoKeepalivedFile {
+            VipFact::NoKeepalivedFile {
                 hosts: hosts.iter().map(|host| host.name.clone()).collect(),
             }
             .into(),
@@ -53,7 +53,7 @@ pub(super) fn of_none(model: &Model, address: IpAddr, now: Moment) -> Vec<Cause>
     let mut causes: Vec<Cause> = chains.collect();
     if hosts.iter().all(|host| has_stopped(model, host, now)) {
         causes.push(
-            Fact::KeepalivedStopped {
+            VipFact::KeepalivedStopped {
                 hosts: hosts.iter().map(|host| host.name.clone()).collect(),
             }
             .into(),
@@ -99,7 +99,7 @@ pub(crate) fn chain(model: &Model, host: &HostEntry, now: Moment) -> Option<Caus
     let checks = instances.flat_map(|instance| &instance.checks);
     let slowest = checks.map(|check| check.notices).max()?;
     (TOGETHER..=slowest + SCRIPT).contains(&gap).then(|| {
-        Fact::KeepalivedFollowedHaproxy {
+        VipFact::KeepalivedFollowedHaproxy {
             host: name.clone(),
             after: gap,
         }
@@ -150,17 +150,17 @@ fn state_since_move<'a>(
 }
 
 /// Why this host does not hold the address.
-fn why_not(model: &Model, host: &HostEntry, address: IpAddr, now: Moment) -> Option<Fact> {
+fn why_not(model: &Model, host: &HostEntry, address: IpAddr, now: Moment) -> Option<VipFact> {
     let name = &host.name;
-    let (outlook, why) = model.outlook(host, address, now);
+    let (outlook, obstacle) = model.outlook(host, address, now);
     match outlook {
-        Outlook::Unable => return Some(Fact::CannotTakeOver { reason: why }),
+        Outlook::Unable => return Some(VipFact::CannotTakeOver { obstacle }),
         Outlook::Unknown => return None,
         Outlook::Ready => {}
     }
     let instance = model.instance(name, address, now)?;
     (state_since_move(model, name, address, now) == Some("MASTER")).then(|| {
-        Fact::MasterWithoutAddress {
+        VipFact::MasterWithoutAddress {
             host: name.clone(),
             instance: instance.name.clone(),
             interface: instance
@@ -182,9 +182,9 @@ fn of_holders(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> {
             && is_current
         {
             causes.push(
-                Fact::AddressWithoutKeepalived {
+                VipFact::AddressWithoutKeepalived {
                     host: host.clone(),
-                    state: report.daemon.word().to_owned(),
+                    daemon: report.daemon.clone(),
                 }
                 .into(),
             );
@@ -194,18 +194,18 @@ fn of_holders(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> {
             .all(|declared| declared.name != *host)
         {
             causes.push(
-                Fact::UndeclaredHolder { host: host.clone() }
+                VipFact::UndeclaredHolder { host: host.clone() }
                     .then(format!("`ip addr del` it on {host}")),
             );
         } else if model.keepalived_is_frozen(host, now) {
-            causes.push(Fact::KeepalivedFrozen { host: host.clone() }.into());
+            causes.push(VipFact::KeepalivedFrozen { host: host.clone() }.into());
         } else if is_current && model.has_no_instance(host, address, now) {
-            causes.push(Fact::AddressWithoutInstance { host: host.clone() }.into());
+            causes.push(VipFact::AddressWithoutInstance { host: host.clone() }.into());
         } else if let Some(state @ ("BACKUP" | "FAULT")) =
             state_since_move(model, host, address, now)
         {
             causes.push(
-                Fact::AddressOnStandby {
+                VipFact::AddressOnStandby {
                     host: host.clone(),
                     state: state.into(),
                 }
@@ -228,7 +228,7 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> 
     let ids: BTreeSet<u8> = instances.iter().filter_map(|i| i.router_id).into_set();
     if ids.len() > 1 {
         causes.push(
-            Fact::RouterIdsDiffer {
+            VipFact::RouterIdsDiffer {
                 ids: Vec::from_iter(ids),
             }
             .into(),
@@ -236,7 +236,7 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> 
     }
     let unicast = instances.iter().filter(|i| i.peers.is_some()).count();
     if unicast > 0 && unicast < instances.len() {
-        causes.push(Fact::UnicastAndMulticast.into());
+        causes.push(VipFact::UnicastAndMulticast.into());
     }
     for host in &vip.holders {
         causes.extend(missed_peer(model, vip, host, now).map(Cause::from));
@@ -257,7 +257,7 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
         .first()
         .and_then(|low| Some((low, model.logged(low, address, now)?.rejection()?)));
     if let Some((low, line)) = rejection {
-        return Fact::AdvertsRejected {
+        return VipFact::AdvertsRejected {
             host: (*low).clone(),
             line: Shown::new(line),
         }
@@ -269,10 +269,11 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
     let heard =
         pair.and_then(|(low, high)| Some((low, high, model.hears(low, high, address, now)?)));
     match heard {
-        Some((low, high, true)) => Cause::unexplained(format!(
-            "the adverts of {high} arrive at the network interface of {low}; its firewall drops them, or its keepalived ignores them"
-        )),
-        Some((low, high, false)) => Fact::AdvertsLost {
+        Some((low, high, true)) => Cause::unexplained(VipFact::AdvertsUnheard {
+            from: (*high).clone(),
+            to: (*low).clone(),
+        }),
+        Some((low, high, false)) => VipFact::AdvertsLost {
             from: (*high).clone(),
             to: (*low).clone(),
         }
@@ -288,7 +289,7 @@ fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
 }
 
 /// A unicast peer list that is missing another holder.
-fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Option<Fact> {
+fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Option<VipFact> {
     let peers = model.instance(host, vip.address, now)?.peers.as_ref()?;
     let runs_vrrp = |other: &&HostName| model.instance(other, vip.address, now).is_some();
     let mut others = vip
@@ -302,7 +303,7 @@ fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Op
             !own.any(|held| held.address != vip.address && peers.contains(&held.address))
         })
     })?;
-    Some(Fact::PeerNotNamed {
+    Some(VipFact::PeerNotNamed {
         host: host.clone(),
         peer: missed.clone(),
     })
@@ -313,15 +314,15 @@ pub(super) fn of_no_standby(model: &Model, vip: &VipView, now: Moment) -> Vec<Ca
     let others = model.inventory.vrrp_hosts();
     let mut causes = Vec::new();
     for host in others.filter(|host| !vip.holders.contains(&host.name)) {
-        if let (Outlook::Unable, why) = model.outlook(host, vip.address, now) {
+        if let (Outlook::Unable, obstacle) = model.outlook(host, vip.address, now) {
             causes.push(
                 chain(model, host, now)
-                    .unwrap_or_else(|| Fact::CannotTakeOver { reason: why }.into()),
+                    .unwrap_or_else(|| VipFact::CannotTakeOver { obstacle }.into()),
             );
         }
     }
     if causes.is_empty() {
-        return vec![Fact::NoOtherKeepalived.into()];
+        return vec![VipFact::NoOtherKeepalived.into()];
     }
     causes
 }
@@ -333,7 +334,7 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
     };
     if model.keepalived_is_frozen(holder, now) {
         return vec![
-            Fact::KeepalivedFrozen {
+            VipFact::KeepalivedFrozen {
                 host: holder.clone(),
             }
             .into(),
@@ -342,16 +343,16 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
     let report = model.keepalived(holder, now);
     if let Some(report) = report.filter(|report| report.daemon.is_down()) {
         return vec![
-            Fact::AddressWithoutKeepalived {
+            VipFact::AddressWithoutKeepalived {
                 host: holder.clone(),
-                state: report.daemon.word().to_owned(),
+                daemon: report.daemon.clone(),
             }
             .into(),
         ];
     }
     if model.has_no_instance(holder, vip.address, now) {
         return vec![
-            Fact::AddressWithoutInstance {
+            VipFact::AddressWithoutInstance {
                 host: holder.clone(),
             }
             .into(),
@@ -366,7 +367,7 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
         let patient = vip.standbys.iter().filter(|host| {
             follows(host).is_some_and(|instance| instance.preempts() == Preempts::Never)
         });
-        causes.extend(patient.map(|host| Fact::NoPreempt { host: host.clone() }));
+        causes.extend(patient.map(|host| VipFact::NoPreempt { host: host.clone() }));
     }
     if causes.is_empty() {
         return vec![log_of(model.inventory.vrrp_hosts())];
@@ -375,10 +376,10 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
 }
 
 /// Why the holder keeps the address although HAProxy is down there.
-fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Option<Fact> {
+fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Option<VipFact> {
     let holder = vip.holders.first()?;
     if own.checks.is_empty() {
-        return Some(Fact::NoHaproxyCheck {
+        return Some(VipFact::NoHaproxyCheck {
             host: holder.clone(),
             instance: own.name.clone(),
         });
@@ -390,18 +391,11 @@ fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Optio
         .iter()
         .filter_map(|host| model.instance(host, vip.address, now)?.priorities());
     let best = theirs.map(|(_, high)| high).max()?;
-    (!may_fault && low >= best).then(|| {
-        let weights = own
-            .checks
-            .iter()
-            .map(|check| format!("{} {:+}", check.name, check.weight))
-            .collect();
-        Fact::WeightsTooSmall {
-            host: holder.clone(),
-            lowest: low.into(),
-            rival: best.into(),
-            weights,
-        }
+    (!may_fault && low >= best).then(|| VipFact::WeightsTooSmall {
+        host: holder.clone(),
+        lowest: low,
+        rival: best,
+        checks: own.checks.clone(),
     })
 }
 
@@ -419,19 +413,19 @@ pub(super) fn of_shut(model: &Model) -> Cause {
 }
 
 /// What to check if the holder or its standbys are not known.
-pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<Fact> {
+pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<VipFact> {
     let mut causes = Vec::new();
     for host in model.inventory.vrrp_hosts() {
         let report = model.keepalived(&host.name, now);
         if report.is_some_and(|report| report.daemon == Daemon::NotFound) {
             let (on, service) = (&host.name, &host.services.keepalived);
             causes.push(if host.services.is_container(service) {
-                Fact::KeepalivedContainerMissing {
+                VipFact::KeepalivedContainerMissing {
                     host: on.clone(),
-                    name: service.to_string(),
+                    name: service.clone(),
                 }
             } else {
-                Fact::KeepalivedMissing { host: on.clone() }
+                VipFact::KeepalivedMissing { host: on.clone() }
             });
         }
     }
@@ -445,7 +439,7 @@ pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<Fact>
         })
         .collect();
     if causes.is_empty() && !unasked.is_empty() {
-        causes.push(Fact::HostsUnasked {
+        causes.push(VipFact::HostsUnasked {
             hosts: unasked.into_iter().cloned().collect(),
         });
     }

@@ -3,16 +3,16 @@
 
 use super::Episode;
 use crate::causes::cause::Cause;
+use crate::causes::cause::WithStep;
 use crate::causes::changed;
-use crate::causes::fact::Fact;
 use crate::causes::footprints::{self, SAMPLE_LAG};
+use crate::facts::{ClientFact, QueueFact, RouteFact, SymptomFact};
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::remedies::client_remedy;
 use crate::rules::flow::drain;
 use crate::rules::symptoms::{log_hints, repeats};
 use rmqtop_model::Subject;
-use rmqtop_model::logs::reader::entries::cut;
 use rmqtop_model::{
     CausalLink, ClientError, ErrorReason, Footprint, IdleChannel, Model, Moment, Ordered,
     StoppedActivity, Thing,
@@ -53,15 +53,16 @@ pub(super) fn add(
         finding.severity = Severity::Warning;
     }
     let idle = channels.iter().filter(|channel| channel.uncommitted == 0);
-    let connected = idle.map(|channel| {
-        format!(
-            "{} is still connected, and no longer publishes",
-            channel.client.describe(model)
-        )
+    let connected = idle.map(|channel| SymptomFact::IdlePublisher {
+        client: channel.client.describe(model),
     });
-    finding
-        .evidence(connected)
-        .evidence(errors.iter().take(QUOTED).map(|(error, _)| quote(error)))
+    let quoted = errors
+        .into_iter()
+        .take(QUOTED)
+        .map(|(error, _)| SymptomFact::LoggedAtOnset {
+            error: Box::new(error),
+        });
+    finding.evidence(connected).evidence(quoted)
 }
 
 /// The entries that began with the stop, and can concern it; the most telling first.
@@ -127,7 +128,7 @@ fn fault(
         return drain::silent_client(model, queue.clients());
     }
     let name = changed::lost_binding(model, finding, now)?;
-    Some(Fact::BindingRemoved { name }.then(advice!(
+    Some(RouteFact::BindingRemoved { name }.then(advice!(
         "unless that was intended, add it again with {}",
         Runbook::Bind.named()
     )))
@@ -157,23 +158,12 @@ fn publishers(model: &Model, channels: &[&IdleChannel]) -> Vec<Thing> {
     things
 }
 
-fn quote(error: &ClientError) -> String {
-    let about = error
-        .user
-        .as_ref()
-        .map_or_default(|_| format!(" for {}", error.who()));
-    format!(
-        "logged at about that time{about}: {}",
-        cut(error.latest.words.as_str(), 200)
-    )
-}
-
 fn of_channel(model: &Model, channel: &IdleChannel) -> Option<Cause> {
     let client = channel.client.describe(model);
     if channel.uncommitted > 0 {
         let step = "make it commit, or stop using transactions; closing its channel discards what it has published since";
         return Some(
-            Fact::OpenTransaction {
+            QueueFact::OpenTransaction {
                 client,
                 messages: channel.uncommitted,
             }
@@ -187,7 +177,7 @@ fn of_channel(model: &Model, channel: &IdleChannel) -> Option<Cause> {
         return None;
     }
     Some(
-        Fact::AwaitsConfirms {
+        QueueFact::AwaitsConfirms {
             client,
             messages: channel.unconfirmed,
         }
@@ -201,7 +191,7 @@ fn of_error(model: &Model, error: &ClientError) -> Option<Cause> {
         return log_hints::for_entry(error.latest.words.raw());
     }
     error.is_harmful.then(|| {
-        Fact::ClientErrors {
+        ClientFact::ClientErrors {
             account: error.describe(),
         }
         .then(client_remedy::advice(error, &model.aim))

@@ -1,47 +1,7 @@
-//! The title and the next step of F2.
+//! The next step of F2.
 
 use super::Episode;
-use crate::rules::symptoms::{queue_label, seconds};
-use rmqtop_model::text::format::{byte_rate, rate};
 use rmqtop_model::{Model, Rmqtop, Stop, StoppedActivity};
-
-pub(super) fn title(stop: &Stop, seconds_ago: u64) -> String {
-    let place = match (&stop.vhost, &stop.queue) {
-        (Some(vhost), Some(name)) => queue_label(vhost, name),
-        (Some(vhost), None) => format!("the vhost {vhost}"),
-        (None, _) => "the cluster".to_owned(),
-    };
-    // The samples show only the steps that were silent throughout.
-    let ago = format!("over {}", seconds(seconds_ago));
-    let before = stop.silence.rate;
-    let stopped = if stop.silence.is_total {
-        "stopped"
-    } else {
-        "nearly stopped"
-    };
-    match stop.activity {
-        StoppedActivity::Publishing => format!(
-            "publishing to {place} {stopped} {ago} ago; it was {}",
-            rate(before)
-        ),
-        StoppedActivity::Consuming => format!(
-            "consuming from {place} {stopped} {ago} ago; it was {}",
-            rate(before)
-        ),
-        StoppedActivity::Arriving => format!(
-            "messages {stopped} arriving in {place} {ago} ago; they came at {}",
-            rate(before)
-        ),
-        StoppedActivity::Sending => format!(
-            "the clients of {place} {stopped} sending {ago} ago; it was {}",
-            byte_rate(before)
-        ),
-        StoppedActivity::Receiving => format!(
-            "the clients of {place} {stopped} receiving {ago} ago; it was {}",
-            byte_rate(before)
-        ),
-    }
-}
 
 pub(super) fn step(model: &Model, stop: &Stop, episode: &Episode<'_>) -> String {
     let list = |what| model.aim.quoted(Rmqtop::List(what));
