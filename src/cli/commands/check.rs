@@ -335,7 +335,7 @@ impl Checked {
             .findings
             .iter()
             .filter(|it| it.counts() && !it.is_note());
-        let found = found.map(|it| (it.severity, it.title.to_string()));
+        let found = found.map(|finding| (finding.severity, finding.title.to_string()));
         let past = self
             .past
             .iter()

@@ -387,7 +387,8 @@ pub(super) fn overlap(pattern: &str, other: Key<'_>) -> bool {
         Key::Any => return true,
         Key::Unbound => return false,
     };
-    let (one, other) = (words(pattern), words(other));
+    let one = words(pattern);
+    let other = words(other);
     // Each pair says how many words of both sides are used up.
     let (mut seen, mut ahead) = (BTreeSet::new(), vec![(0, 0)]);
     while let Some((left, right)) = ahead.pop() {

@@ -308,8 +308,7 @@ impl Flow {
     async fn ask(&self, member: Member<'_>, has_many: bool) -> Result<FlowReport, SourceFailure> {
         self.has_many_queues.store(has_many, Ordering::Relaxed);
         let earlier = async {
-            let is_due = !has_many && !self.has_answered.load(Ordering::Relaxed);
-            if is_due {
+            if !has_many && !self.has_answered.load(Ordering::Relaxed) {
                 member.object(EARLIER).await
             } else {
                 Ok(Value::Null)
@@ -322,7 +321,8 @@ impl Flow {
             member.api.long_interval(member.host),
             Box::pin(ask_nodes(member, &mut report)),
         );
-        let (overview, earlier) = (overview?, earlier?);
+        let overview = overview?;
+        let earlier = earlier?;
         report.totals = totals(&overview);
         report.earlier = totals(&earlier);
         if tags::is_tenant(member.api, member.host).await? {

@@ -123,7 +123,7 @@ impl Changes {
                 let silences = all.filter(|it| it.rule == Rule::S1 && it.subject == *about);
                 silences
                     .filter_map(|it| root(it, findings))
-                    .map(|it| it.title.to_string())
+                    .map(|finding| finding.title.to_string())
                     .next()
             } else if matches!(
                 **change,
@@ -193,7 +193,7 @@ pub(super) fn of_leaders(change: &ChangeKind, findings: &[Finding]) -> Option<St
         .iter()
         .filter(|it| it.subject == member && !it.expected);
     let away = all.find(|it| matches!(it.rule, Rule::N1 | Rule::N2));
-    away.map(|it| it.title.to_string())
+    away.map(|finding| finding.title.to_string())
 }
 
 /// Whether the finding reports the state after this change. One about a member's disk does not say why it stopped.

@@ -486,7 +486,7 @@ fn the_details_of_a_queue_list_its_own_changes() {
 #[test]
 fn the_cursor_stays_on_the_latest_entry() {
     let mut stage = after(&[app_stopped()]);
-    stage.press("1");
+    stage.press("down up 1");
     stage.passes(Duration::from_secs(30)).shows(&nobody_holds());
     stage.press("0");
     assert!(stage.app.changes.entries().count() > 1);

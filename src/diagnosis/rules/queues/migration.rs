@@ -44,7 +44,7 @@ fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Finding {
     let markers: Vec<Marker> = rows.iter().filter_map(|it| Marker::of(&it.name)).collect();
     let held = rows.iter().map(|it| &it.name);
     let held: Vec<_> = held
-        .filter(|it| Marker::of(it).is_none())
+        .filter(|name| Marker::of(name).is_none())
         .cloned()
         .collect();
     let title = if markers.iter().any(|marker| marker.pause.is_some()) {

@@ -21,7 +21,10 @@ pub(super) fn reached(model: &Model, now: Moment) -> Option<Finding> {
         .collect();
     let failures = greetings.iter().filter_map(Greeting::failure);
     let failures: Vec<&SourceFailure> = failures.filter(|it| is_reached(it)).collect();
-    let (severity, title) = if greetings.iter().any(|it| matches!(it, Greeting::Served(_))) {
+    let (severity, title) = if greetings
+        .iter()
+        .any(|greeting| matches!(greeting, Greeting::Served(_)))
+    {
         (Severity::Warning, VipFact::SomeAtConnectionLimit)
     } else {
         (Severity::Critical, VipFact::AllAtConnectionLimit)
