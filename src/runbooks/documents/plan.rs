@@ -56,11 +56,15 @@ pub fn refusal(refusal: &Refusal, format: DocumentFormat) -> String {
     document.into_text()
 }
 
+/// A reason may name many queues, which is too long for a heading in a ticket.
 pub(super) fn refusal_head(refusal: &Refusal, format: DocumentFormat) -> Document {
-    Document::titled(
-        format,
-        &format!("Refused: {}: {}", refusal.action, refusal.reason),
-    )
+    let title = format!("Refused: {}", refusal.action);
+    if format == DocumentFormat::Text {
+        return Document::titled(format, &format!("{title}: {}", refusal.reason));
+    }
+    let mut document = Document::titled(format, &title);
+    document.paragraph(format!("{}.", refusal.reason));
+    document
 }
 
 fn write_steps(document: &mut Document, steps: &[Step], shown: Repeats) {
