@@ -399,8 +399,7 @@ impl App {
             self.model.expected = self.expects(now);
             learn_runs(&mut self.model, self.runs.on(&self.setup.cluster), now);
             learn_procedures(&mut self.model, self.procedures.records.values());
-            let chronicle = self.earlier.chronicle.as_deref();
-            let mut found = findings::review(&self.model, &mut self.seen, chronicle, now);
+            let mut found = findings::review(&self.model, &mut self.seen, now);
             self.apply_mutes(&mut found, now);
             let worst = findings::worst(&self.findings);
             self.replace_findings(found);

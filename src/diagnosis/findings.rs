@@ -19,7 +19,7 @@ pub use evidence_age::Age;
 pub use report::{FindingReport, RootReport};
 
 use crate::causes::cause::Cause;
-use crate::causes::changed;
+use crate::causes::{changed, roots};
 use crate::facts::{Fact, Origin};
 use crate::remedies::next;
 use crate::rules::broker::admission::{denials, out_of_descriptors};
@@ -38,7 +38,6 @@ use crate::rules::sources::{hidden, silent, unread};
 use crate::rules::symptoms::{self, lagging, ports, reconnects, repeats, stopped, vanishing};
 use crate::rules::{Definition, applications, returning, runs, threshold};
 use finding::Finding;
-use rmqtop_history::Chronicle;
 use rmqtop_model::SpanState;
 use rmqtop_model::{Model, Moment, NodeState, SourceKind};
 use seen::Seen;
@@ -198,26 +197,15 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 
 /// Every finding of the model at this moment: worst first, each with its consequences directly below.
 pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
-    run_checks(model, None, None, now)
+    run_checks(model, None, now)
 }
 
 /// Like `all`, with what earlier looks have seen: since when each finding is there, and which keep returning.
-/// `chronicle` tells what happened before the first look.
-pub fn review(
-    model: &Model,
-    seen: &mut Seen,
-    chronicle: Option<&Chronicle>,
-    now: Moment,
-) -> Vec<Finding> {
-    run_checks(model, Some(seen), chronicle, now)
+pub fn review(model: &Model, seen: &mut Seen, now: Moment) -> Vec<Finding> {
+    run_checks(model, Some(seen), now)
 }
 
-fn run_checks(
-    model: &Model,
-    mut seen: Option<&mut Seen>,
-    chronicle: Option<&Chronicle>,
-    now: Moment,
-) -> Vec<Finding> {
+fn run_checks(model: &Model, mut seen: Option<&mut Seen>, now: Moment) -> Vec<Finding> {
     model.remembering(|| {
         let checks = ALL_CHECKS.iter();
         let mut found = checks
@@ -229,7 +217,7 @@ fn run_checks(
             seen.recall(&mut found, now.wall);
         }
         let mut found = runs::explain(model, found, now);
-        crate::causes::links::link(model, &mut found, now);
+        roots::assign(model, &mut found, now);
         symptoms::merge_loose(model, &mut found);
         let mut findings = fold::fold(model, found, now);
         impact::add(model, &mut findings, now);
@@ -239,7 +227,7 @@ fn run_checks(
         if let Some(seen) = seen {
             seen.record(&mut findings, now.wall);
         }
-        changed::add(model, chronicle, &mut findings, now);
+        changed::add(model, &mut findings, now);
         findings
     })
 }

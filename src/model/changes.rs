@@ -1,9 +1,9 @@
-//! The log of what has changed between readings, and the rule by which one fault may explain another.
+//! The log of changes: what differs between two readings, and what the hosts' logs say of the time before the first.
 
-pub(crate) mod causality;
 pub mod change;
 pub(crate) mod change_log;
 mod detection;
+pub(crate) mod logged;
 mod relevance;
 pub mod span;
 pub(crate) mod splits;

@@ -11,6 +11,7 @@ use crate::hosts::installation::Installation;
 use crate::logs::lines::Program;
 use crate::metrics::thresholds::{ExchangeThresholds, QueueThresholds};
 use crate::name::{HostName, NodeName, ServiceName};
+use crate::text::Shown;
 use amqp_route::AmqpRoute;
 use jiff::civil::Date;
 use serde::Deserialize;
@@ -359,6 +360,17 @@ impl Inventory {
     pub fn host_of(&self, node: &NodeName) -> Option<&HostEntry> {
         let mut hosts = self.hosts.iter().filter(|_| !self.api.is_shared);
         hosts.find(|host| host.node.as_ref() == Some(node))
+    }
+
+    /// The name of a member's host, or else the part after its `@`.
+    pub fn host_name_of(&self, node: &str) -> Shown {
+        let declared = NodeName::parse(node)
+            .ok()
+            .and_then(|node| self.host_of(&node));
+        match declared {
+            Some(host) => Shown::new(host.name.as_str()),
+            None => Shown::new(node.rsplit('@').next().unwrap_or(node)),
+        }
     }
 
     /// The machines, each represented by one declared host: the one with keepalived, or else the

@@ -9,6 +9,7 @@ pub mod cluster;
 mod collections;
 pub mod definitions;
 pub mod haproxy;
+pub mod history;
 pub mod hosts;
 pub mod input;
 pub mod inventory;
@@ -27,12 +28,12 @@ pub mod syntax;
 pub mod text;
 pub mod vip;
 
-pub use changes::causality::{CausalLink, Footprint, Thing};
 pub use changes::change::{
     Change, ChangeKind, ConsumerGroup, EffectivePolicy, LimitName, ObjectKind, ObjectPlace,
     PolicyKind, QueueConsumers, Verb, VipState,
 };
 pub use changes::change_log::ChangeLog;
+pub use changes::logged::LoggedChange;
 pub use changes::span::{Span, SpanState};
 pub use clients::activity::{ClientActivity, Gap, Publication, StreamReader, Target};
 pub use clients::applications::{
@@ -97,6 +98,12 @@ pub use haproxy::stats::{
     Backend, BalancerReport, Entrance, Frontend, Left, ServerRole, ServerRow, ServerStatus,
     ServerUsage, StatsVia, UnreadLine,
 };
+pub use history::gathered::{Gathered, PastRun, Search};
+pub use history::given::Collector;
+pub use history::kind::IncidentKind;
+pub use history::record::{Count, HostLogs, LogSource, Record, Writer};
+pub use history::samples::{ChartSeries, ChartStep, PastTraffic, SampleQuery};
+pub use history::window::Window;
 pub use hosts::admission::denial::{Denial, DenialReason, Ongoing};
 pub use hosts::admission::tls::{KeyMatch, TlsListener};
 pub use hosts::boot::{BootReport, FileFault, Pending};
@@ -123,6 +130,7 @@ pub use inventory::{
     HostEntry, Inventory, Keepalived, QueueDefault, ServiceNames, Thresholds,
 };
 pub use logs::boot_faults::StartFault;
+pub use logs::catalogue::events::{Exit, Intent, LogEvent, StopBy};
 pub use logs::catalogue::{FoundText, LogScope, LogText, NamedRunbook};
 pub use logs::client_errors::{
     ClientError, ClientFault, ErrorObject, ErrorReason, FailedBoot, GivenLog, NotALog, ReadLog,

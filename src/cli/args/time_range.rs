@@ -4,7 +4,7 @@ use clap::Args;
 use clap::error::ErrorKind;
 use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
-use rmqtop_history::Window;
+use rmqtop_model::Window;
 use rmqtop_model::text::escape;
 use rmqtop_model::{clock, moment};
 use std::time::Duration;

@@ -227,7 +227,7 @@ async fn check_clusters(
 async fn check(cluster: &Cluster, args: &CheckArgs, logs: &[GivenLog], out: &Out) -> Checked {
     let model = survey_with(out.engine(cluster), logs).await;
     let now = clock::now();
-    let (mut findings, seen) = kept::review(&cluster.name, &model, None, now);
+    let (mut findings, seen) = kept::review(&cluster.name, &model, now);
     let is_problem = |finding: &Finding| finding.counts() && finding.severity > Severity::Info;
     if !findings.iter().any(is_problem) {
         findings.splice(..0, silent::unanswered(&model, now));

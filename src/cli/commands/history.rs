@@ -11,11 +11,12 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rmqtop_console::widgets::text::wrap;
 use rmqtop_diagnosis::Severity;
+use rmqtop_diagnosis::{Chronicle, HistoryEvidence, Incident};
 use rmqtop_executor::Engine;
-use rmqtop_history::evidence::given;
-use rmqtop_history::{Chronicle, HistoryEvidence, HostLogs, Incident, IncidentKind, Window};
+use rmqtop_model::history::given;
 use rmqtop_model::logs::reader::entries;
 use rmqtop_model::text::words::{and, count, some};
+use rmqtop_model::{HostLogs, IncidentKind, Window};
 use rmqtop_model::{IntoTree, Inventory, clock};
 use serde_json::{Value, json};
 use std::io::IsTerminal;
@@ -138,20 +139,20 @@ pub(super) async fn gather(engine: Engine, window: Window, given: Vec<HostLogs>)
         [] => "reading the brokers' samples".to_owned(),
         hosts => format!("searching the logs of {}", and(hosts)),
     };
-    let chronicle = with_status(
+    let gathered = with_status(
         status,
-        engine.history(window, given, MOST_QUEUES, &|done| {
+        engine.history(window, MOST_QUEUES, &|done| {
             hosts().retain(|host| host != done);
         }),
     )
     .await;
     engine.close();
-    chronicle
+    Chronicle::from_gathered(gathered, &engine.cluster.inventory, given)
 }
 
 fn document(cluster: &str, chronicle: &Chronicle) -> Value {
     let incidents = chronicle.incidents.iter().map(|incident| {
-        let evidence = incident.evidence.iter().map(|record| json!({ "time": record.at, "host": record.host, "source": record.origin.to_string(), "text": record.text }));
+        let evidence = incident.evidence.iter().map(|record| json!({ "time": record.at, "host": record.host, "source": record.writer.to_string(), "text": record.text }));
         json!({
             "kind": incident.kind,
             "host": incident.host,
@@ -385,7 +386,7 @@ impl Page<'_> {
                 "  {} {} {}: {}",
                 self.time(record.at, "%T"),
                 record.host,
-                record.origin,
+                record.writer,
                 record.text
             ))
         }));

@@ -4,7 +4,6 @@
 use anyhow::Context;
 use rmqtop_diagnosis::{Finding, Seen, findings};
 use rmqtop_executor::StateDir;
-use rmqtop_history::Chronicle;
 use rmqtop_model::{Model, Moment};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -42,15 +41,10 @@ pub fn read<T: DeserializeOwned + Default>(path: &Path) -> anyhow::Result<T> {
 }
 
 /// The findings of `model`, with what earlier commands on this machine have seen of that cluster.
-pub(super) fn review(
-    cluster: &str,
-    model: &Model,
-    chronicle: Option<&Chronicle>,
-    now: Moment,
-) -> (Vec<Finding>, Seen) {
+pub(super) fn review(cluster: &str, model: &Model, now: Moment) -> (Vec<Finding>, Seen) {
     let mut found = Vec::new();
     let seen = update_history(cluster, |seen| {
-        found = findings::review(model, seen, chronicle, now);
+        found = findings::review(model, seen, now);
     });
     (found, seen)
 }

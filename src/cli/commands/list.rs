@@ -25,7 +25,7 @@ use rmqtop_console::state::views::sorting;
 use rmqtop_console::{App, Faults, ListChoice, Loaded, Msg, Setup};
 use rmqtop_executor::Engine;
 use rmqtop_executor::engine::empty_model;
-use rmqtop_history::Window;
+use rmqtop_model::Window;
 use rmqtop_model::{
     Mode, Model, Moment, Observation, QueuePage, ReadOnly, SourceKind, Subject, clock,
 };

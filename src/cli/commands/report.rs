@@ -61,7 +61,10 @@ pub(crate) async fn run(options: &Options, args: &ReportArgs, out: &Out) -> anyh
     };
     app.model = status::survey_with(out.engine(cluster), &[]).await;
     let now = clock::now();
-    let (found, _) = kept::review(&cluster.name, &app.model, chronicle.as_deref(), now);
+    if let Some(chronicle) = &chronicle {
+        app.model.changes.learn_earlier(&chronicle.changes);
+    }
+    let (found, _) = kept::review(&cluster.name, &app.model, now);
     app.update(Msg::Ticked, now);
     let journals = journal::list(&StateDir::of_user().map_err(failed)?)?;
     let runs = journals

@@ -60,7 +60,7 @@ pub enum StatusFormat {
 pub async fn run(cluster: &Cluster, args: &StatusArgs, out: &Out) -> anyhow::Result<u8> {
     let model = survey_with(out.engine(cluster), &[]).await;
     let now = clock::now();
-    let (found, _) = kept::review(&cluster.name, &model, None, now);
+    let (found, _) = kept::review(&cluster.name, &model, now);
     match args.format {
         StatusFormat::Json => out.line(&serde_json::to_string(&StatusReport::new(
             &model,
@@ -79,7 +79,7 @@ pub async fn run(cluster: &Cluster, args: &StatusArgs, out: &Out) -> anyhow::Res
 /// A cluster in one line.
 pub(super) fn line(model: &Model) -> ClusterLine {
     let now = clock::now();
-    let (findings, _) = kept::review(&model.inventory.cluster, model, None, now);
+    let (findings, _) = kept::review(&model.inventory.cluster, model, now);
     ClusterLine::of(model, &findings, now)
 }
 

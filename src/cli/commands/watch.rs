@@ -140,7 +140,7 @@ impl Watcher {
             .filter_map(|kept| Some((kept.record.as_deref().ok()?, kept.writer)));
         learn_runs(&mut self.model, runs, now);
         let logged = self.model.follow_changes(now);
-        let findings = findings::review(&self.model, &mut self.seen, None, now);
+        let findings = findings::review(&self.model, &mut self.seen, now);
         self.followed = follow_up::sources(&self.model, &findings, now);
         if let Some(hosts) = self.clues.renew(&self.model, findings.iter()) {
             self.hosts_to_ask.send_replace(hosts);

@@ -19,7 +19,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use rmqtop_model::ChangeKind;
 
-use rmqtop_history::Incident;
+use rmqtop_diagnosis::Incident;
 use rmqtop_model::definitions::catalog::MOST_BINDINGS;
 use rmqtop_model::queues::depths::FEW;
 use rmqtop_model::{Moment, Subject};
@@ -303,7 +303,7 @@ fn incident_detail(page: &mut Page<'_>, incident: &Incident) {
                 "{} {} {}: {}",
                 zone.to_datetime(record.at).strftime("%T"),
                 record.host,
-                record.origin,
+                record.writer,
                 record.text
             ),
         );

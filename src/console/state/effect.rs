@@ -6,7 +6,7 @@ use super::msg::Ticket;
 use super::views::Views;
 use crate::keys::command::SavedAs;
 use rmqtop_commands::Confirmation;
-use rmqtop_history::SampleQuery;
+use rmqtop_model::SampleQuery;
 use rmqtop_model::{HostName, Pace, RunId, SourceKind, Subject};
 use rmqtop_runbooks::{Action, Attestation, Order, Plan, PlanOffer, RunRecord};
 use std::sync::Arc;

@@ -3,8 +3,9 @@
 use super::App;
 use super::effect::Effect;
 use super::notice::Tone;
-use rmqtop_history::{ChartSeries, Chronicle, SampleQuery};
+use rmqtop_diagnosis::Chronicle;
 use rmqtop_model::text::words::count;
+use rmqtop_model::{ChartSeries, SampleQuery};
 use rmqtop_model::{Moment, SourceFailure, Subject};
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +46,7 @@ impl App {
     pub(super) fn learn_history(&mut self, chronicle: Arc<Chronicle>, now: Moment) {
         let cluster = self.model.subject();
         self.changes_now().prepend(&chronicle.incidents, &cluster);
+        self.model_now().changes.learn_earlier(&chronicle.changes);
         let faults = chronicle
             .incidents
             .iter()

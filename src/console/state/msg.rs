@@ -6,7 +6,7 @@ use super::focus::Pane;
 use super::history::Sampled;
 use crate::fleet::ClusterLine;
 use crokey::KeyCombination;
-use rmqtop_history::Chronicle;
+use rmqtop_diagnosis::Chronicle;
 use rmqtop_model::{CopyFolder, Observation, RunId, SourceKind};
 use rmqtop_runbooks::{News, PlanOffer, Refusal, RunNews, RunRecord, StoredRun};
 use std::sync::Arc;

@@ -215,6 +215,14 @@ impl App {
         }
     }
 
+    /// The live model, even while the screen shows the past.
+    pub(super) fn model_now(&mut self) -> &mut Model {
+        match &mut self.past.away {
+            Some(away) => &mut away.model,
+            None => &mut self.model,
+        }
+    }
+
     /// The live history of changes, even while the screen shows the past.
     pub(crate) fn changes_now(&mut self) -> &mut Changes {
         match &mut self.past.away {

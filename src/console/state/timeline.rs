@@ -19,6 +19,7 @@ use jiff::Timestamp;
 use rmqtop_diagnosis::Finding;
 use rmqtop_diagnosis::FindingChange;
 use rmqtop_diagnosis::OpenFindings;
+use rmqtop_diagnosis::of_change;
 use rmqtop_model::Change;
 use rmqtop_model::ChangeKind;
 use rmqtop_model::VipState;
@@ -106,7 +107,7 @@ pub enum Event {
     },
     Group(groups::ChangeGroup),
     /// An incident from before the console was started.
-    Incident(std::sync::Arc<rmqtop_history::Incident>),
+    Incident(std::sync::Arc<rmqtop_diagnosis::Incident>),
 }
 
 /// Whether a batch contains anything that an operator should see at once.
@@ -254,7 +255,7 @@ impl Changes {
         let cause = run.map(|run| format!("seen during the run {}", run.words));
         self.add_grouped(&grouped, model, cause.as_ref(), now);
         self.explain_move(model, run, now);
-        self.explain_faults(findings, now);
+        self.explain_faults(model, findings, now);
         news
     }
 
@@ -284,11 +285,11 @@ impl Changes {
             ChangeKind::Node { .. } | ChangeKind::Vip { .. } | ChangeKind::Server { .. }
         );
         if !(self.forget_passing(&subject, &kind, now) || self.settle_move(&kind, now)) {
-            let cause = if is_state {
-                cause::of_state(&subject, &kind, findings, run)
-            } else {
-                cause::of_leaders(&kind, findings)
-            };
+            let mut cause =
+                of_change::cause(model, &kind, findings, now).map(|cause| cause.to_string());
+            if is_state && cause.is_none() {
+                cause = cause::expected_of(model, &kind, findings, run);
+            }
             let cause = cause.or_else(|| self.beside_run(change, run, now));
             self.add(Event::Cluster(Box::new(kind)), subject.clone(), cause, now);
             self.date_last(change.unseen_for);

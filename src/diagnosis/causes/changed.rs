@@ -1,44 +1,40 @@
 //! Gives a finding the changes that came close to its onset: those of its own subject, and those on the clients' path.
 //! They are facts, and claim no cause.
 
+use crate::causes::linker::Thing;
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
 use crate::rules::{Rule, Trait, returning};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use rmqtop_history::chronicle::host_of;
-use rmqtop_history::{Chronicle, IncidentKind};
+use rmqtop_model::IncidentKind;
 use rmqtop_model::changes::span;
 use rmqtop_model::text::format::short_age;
-use rmqtop_model::{
-    Change, ChangeKind, Model, Moment, ObjectKind, Ordered, Resource, Subject, Thing,
-};
+use rmqtop_model::{Change, ChangeKind, Model, Moment, ObjectKind, Ordered, Resource, Subject};
 use std::cmp::Reverse;
 use std::fmt;
 use std::mem::discriminant;
 use std::time::Duration;
 
-const LISTED: usize = 3;
+pub(crate) const LISTED: usize = 3;
 /// Samples and retries may date a finding this much too early.
 const SLACK: Duration = Duration::from_secs(15);
 /// Clients feel a change of their path within this time.
-const ON_PATH: Duration = Duration::from_secs(60);
+pub(crate) const ON_PATH: Duration = Duration::from_secs(60);
 /// A setting may take effect only with the next message, or the next login.
 const OF_SETTINGS: Duration = Duration::from_secs(300);
 
 /// A change near the onset of a finding.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NearChange {
-    /// `None` for an entry of the logs that were read at the start.
-    pub kind: Option<ChangeKind>,
+    pub kind: ChangeKind,
     /// Its distance from the onset, or the time within which it happened.
     when: String,
-    words: String,
 }
 
 impl fmt::Display for NearChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.when, self.words)
+        write!(f, "{}: {}", self.when, self.kind)
     }
 }
 
@@ -50,22 +46,12 @@ enum Closeness {
     Subject,
 }
 
-pub(crate) fn add(
-    model: &Model,
-    chronicle: Option<&Chronicle>,
-    findings: &mut [Finding],
-    now: Moment,
-) {
+pub(crate) fn add(model: &Model, findings: &mut [Finding], now: Moment) {
     for finding in findings {
         let is_own_fault =
             finding.consequence_of.is_none() && !finding.is_by_run && !finding.expected;
         if is_own_fault && (finding.severity > Severity::Info || finding.rule.has(Trait::Symptom)) {
-            let mut changes = observed(model, finding, now);
-            if let Some(chronicle) = chronicle {
-                changes.extend(logged(model, chronicle, finding, now));
-            }
-            changes.truncate(LISTED);
-            finding.changed = changes;
+            finding.changed = near_changes(model, finding, now);
         }
     }
 }
@@ -94,8 +80,9 @@ fn onset(finding: &Finding, now: Moment) -> Timestamp {
         .unwrap_or(now.wall)
 }
 
-fn is_near(change: &Change, onset: Timestamp, reach: Duration) -> bool {
-    span::between(onset, change.earliest()) <= SLACK && span::between(change.at, onset) <= reach
+pub(crate) fn is_near(change: &Change, onset: Timestamp, reach: Duration) -> bool {
+    span::between(onset, change.earliest()) <= SLACK
+        && span::between(change.latest(), onset) <= reach
 }
 
 /// The things that it is about, or that its evidence names.
@@ -138,6 +125,7 @@ fn disturbs_path(kind: &ChangeKind) -> bool {
             subject: Subject::Proxy { .. },
             ..
         } => true,
+        ChangeKind::Logged(logged) => logged.disturbs_path,
         ChangeKind::Server { from, to, .. } => {
             to.is_set_aside()
                 && !from
@@ -172,6 +160,14 @@ fn says_nothing_new(finding: &Finding, kind: &ChangeKind) -> bool {
         | ChangeKind::VipMoved {
             is_handover: false, ..
         } => true,
+        ChangeKind::Logged(logged) => {
+            logged.is_consequence
+                || matches!(
+                    logged.kind,
+                    IncidentKind::VipSplit | IncidentKind::VipVacant
+                )
+                || (logged.kind.is_of_server() && matches!(finding.subject, Subject::Server { .. }))
+        }
         _ if finding.rule == Rule::F9 => returning::disruption(kind).is_some(),
         ChangeKind::Node { .. } | ChangeKind::Maintenance { .. } => {
             finding.rule.has(Trait::Member) || !disturbs_path(kind)
@@ -215,7 +211,7 @@ fn closeness(
     (may_have_fed_it || (is_of_clients(finding) && disturbs_path(kind))).then_some(Closeness::Path)
 }
 
-fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
+fn near_changes(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
     let subjects = subjects(finding);
     // What was set after the first turn of a returning fault may well be its repair.
     let onset_for = |change: &Change| match finding.span.began {
@@ -223,14 +219,13 @@ fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
         _ => onset(finding, now),
     };
     let mut near = Vec::new();
-    for change in model.changes.entries() {
+    for change in model.changes.with_earlier() {
         // What was there at the first look may be days old.
         let is_dated = finding.span.began.is_some() || change.at >= model.changes.since();
         let onset = onset_for(change);
-        if !is_dated
-            || !is_near(change, onset, OF_SETTINGS)
-            || says_nothing_new(finding, &change.kind)
-        {
+        let was_going_on = change.is_open() && span::between(model.changes.since(), onset) <= SLACK;
+        let is_close = is_dated && is_near(change, onset, OF_SETTINGS);
+        if !(is_close || was_going_on) || says_nothing_new(finding, &change.kind) {
             continue;
         }
         let Some(closeness) = closeness(model, finding, &subjects, &change.kind) else {
@@ -239,7 +234,9 @@ fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
         // A sample dates a stop to the second, but a first sighting may come minutes after the onset.
         let may_be_slow = closeness > Closeness::Path
             && (is_setting(&change.kind) || finding.span.began.is_none());
-        if may_be_slow || is_near(change, onset, ON_PATH) {
+        if (is_close && (may_be_slow || is_near(change, onset, ON_PATH)))
+            || (was_going_on && closeness == Closeness::Subject)
+        {
             near.push((closeness, change));
         }
     }
@@ -251,6 +248,7 @@ fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
     for (_, change) in near {
         let repeats = |other: &&Change| {
             !is_setting(&change.kind)
+                && change.kind.logged().is_none()
                 && discriminant(&other.kind) == discriminant(&change.kind)
                 && other.kind.subject(model) == change.kind.subject(model)
         };
@@ -259,7 +257,7 @@ fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
         }
     }
     let describe = |change: &Change| NearChange {
-        kind: Some(change.kind.clone()),
+        kind: change.kind.clone(),
         when: when(
             model,
             finding,
@@ -267,7 +265,6 @@ fn observed(model: &Model, finding: &Finding, now: Moment) -> Vec<NearChange> {
             change.at,
             onset_for(change),
         ),
-        words: change.kind.to_string(),
     };
     listed.into_iter().map(describe).collect()
 }
@@ -292,51 +289,4 @@ fn when(
         before if before.as_secs() == 0 => "at its onset".to_owned(),
         before => format!("{} before", short_age(before)),
     }
-}
-
-/// What the logs say about the time before the first look: the incident that was open on its host, and for a
-/// dated finding those on the clients' path.
-fn logged(model: &Model, chronicle: &Chronicle, finding: &Finding, now: Moment) -> Vec<NearChange> {
-    let onset = onset(finding, now);
-    let host = if let Subject::Node(node) = &finding.subject {
-        Some(host_of(&model.inventory, node.as_str()))
-    } else if let Subject::Host(host) | Subject::Balancer(host) = &finding.subject {
-        Some(host.as_str().into())
-    } else {
-        None
-    };
-    let subjects = subjects(finding);
-    let is_own_user = |name: &rmqtop_model::Shown| {
-        subjects.contains(&Subject::Resource {
-            kind: Resource::Users,
-            name: name.clone(),
-        })
-    };
-    let was_there = span::between(chronicle.window.until, onset) <= SLACK;
-    let mut changes = Vec::new();
-    for incident in chronicle.incidents.iter().rev() {
-        let is_open =
-            was_there && incident.end.is_none() && host.is_some() && incident.host == host;
-        let is_before = incident.start < model.changes.since()
-            && span::between(onset, incident.start) <= SLACK
-            && span::between(incident.end.unwrap_or(incident.start), onset) <= ON_PATH;
-        // A user, a permission or a policy is not on everybody's path.
-        let is_related = if incident.kind == IncidentKind::Change {
-            incident.names.iter().any(is_own_user)
-        } else {
-            finding.span.began.is_some() && is_of_clients(finding)
-        };
-        if is_open || (is_related && is_before && incident.kind.is_change()) {
-            let cause = incident
-                .cause
-                .as_ref()
-                .map_or_default(|cause| format!(": {cause}"));
-            changes.push(NearChange {
-                kind: None,
-                when: when(model, finding, incident.start, incident.start, onset),
-                words: format!("{}{cause}", incident.title),
-            });
-        }
-    }
-    changes
 }

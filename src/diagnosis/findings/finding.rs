@@ -6,14 +6,15 @@ use crate::facts::{Fact, MemberFact};
 use super::{Age, Severity};
 use crate::causes::cause::{Cause, Evidence, NextStep, Why};
 use crate::causes::changed::NearChange;
-use crate::causes::footprints;
+use crate::causes::linker::Thing;
+use crate::causes::present;
 use crate::remedies::next;
 use crate::remedies::remedy::Remedy;
 use crate::rules::{Rule, Trait};
 use jiff::Timestamp;
 use rmqtop_model::{
-    CausalLink, ClientError, Diagnosis, FailureKind, Front, HostEntry, HostName, Model, Moment,
-    NodeName, Repair, Span, SpanState, Startup, StoppedActivity, Subject, Thing, VhostName,
+    ClientError, Diagnosis, FailureKind, Front, HostEntry, HostName, Model, Moment, NodeName,
+    Repair, Span, SpanState, Startup, StoppedActivity, Subject, VhostName,
 };
 use rmqtop_runbooks::advice::repairs;
 
@@ -65,9 +66,8 @@ pub struct Finding {
     pub(crate) consequences: Vec<Rule>,
     /// The finding that reports the state from which its check has derived it, if that is reported.
     pub(crate) part_of: Option<Root>,
-    /// Only `links` chooses it.
+    /// Only `roots` chooses it.
     pub consequence_of: Option<Root>,
-    pub link: Option<CausalLink>,
 }
 
 /// Names a finding that may cause others.
@@ -130,7 +130,6 @@ impl Finding {
             consequences: Vec::new(),
             consequence_of: None,
             part_of: None,
-            link: None,
         }
     }
 
@@ -226,6 +225,24 @@ impl Finding {
         (self.consequence_of.is_none() && !self.is_quiet()).then(|| rule.next.to_owned())
     }
 
+    /// The finding from which it follows.
+    pub(crate) fn root_among<'a>(&self, all: &'a [Self]) -> Option<&'a Self> {
+        let root = self.consequence_of.as_ref()?;
+        all.iter()
+            .find(|other| other.rule == root.rule && other.subject == root.subject)
+    }
+
+    /// The title of its root, or else its first proved cause.
+    pub fn cause_among(&self, all: &[Self]) -> Option<Cause> {
+        if let Some(root) = self.root_among(all) {
+            return Some(root.title.clone().into());
+        }
+        self.causes
+            .iter()
+            .find(|cause| cause.fact().is_some())
+            .cloned()
+    }
+
     /// The first step among its causes.
     pub fn next_step(&self) -> Option<&NextStep> {
         self.causes.iter().find_map(|cause| cause.step.as_ref())
@@ -257,7 +274,7 @@ impl Finding {
         if !error.is_harmful && error.recent_spans < 3 {
             self.span.began = None;
         }
-        self.touching(footprints::of_error(error))
+        self.touching(present::named_by(error))
     }
 
     pub(crate) fn also_about(

@@ -4,7 +4,7 @@ mod severity;
 
 use super::symptoms::{log_hints, repeats};
 use super::{Rule, define_check, holder};
-use crate::causes::links;
+use crate::causes::linker::Thing;
 use crate::facts::ClientFact;
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
@@ -324,7 +324,7 @@ fn finding(model: &Model, error: &ClientError, severity: Severity, now: Moment) 
         .step(step)
         .also_about(error.clients())
         .follows(explained_by(model, error))
-        .touching((error.reason == ErrorReason::TlsAlert).then(links::tls))
+        .touching((error.reason == ErrorReason::TlsAlert).then_some(Thing::Handshakes))
         .spanning(error)
 }
 

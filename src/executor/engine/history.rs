@@ -7,12 +7,10 @@ use crate::journal;
 use futures_util::future::join_all;
 use jiff::SignedDuration;
 use rmqtop_commands::{Change, Read, SearchLogs, Selection};
-use rmqtop_history::{
-    ChartSeries, Chronicle, Gathered, HostLogs, PastRun, SampleQuery, Search, Window,
-};
 use rmqtop_model::{
     Access, FailureKind, HostEntry, HostName, IntoTree, Shown, SourceFailure, SourceKind, clock,
 };
+use rmqtop_model::{ChartSeries, Gathered, HostLogs, PastRun, SampleQuery, Search, Window};
 use rmqtop_runbooks::{RunOutcome, RunRecord};
 use std::time::Duration;
 
@@ -62,14 +60,13 @@ impl Engine {
         })
     }
 
-    /// `given` logs stand in for those of hosts that cannot be asked. `answered` is called for each host.
+    /// `answered` is called for each host.
     pub async fn history(
         &self,
         window: Window,
-        given: Vec<HostLogs>,
         most_queues: u64,
         answered: &(dyn Fn(&HostName) + Sync),
-    ) -> Chronicle {
+    ) -> Gathered {
         let inventory = &self.cluster.inventory;
         let wider = window.widened(MARGIN);
         let selection = Selection::Events {
@@ -108,7 +105,7 @@ impl Engine {
             foreign_instances,
         };
         recording::append(&Entry::History(&gathered));
-        gathered.into_chronicle(inventory, given)
+        gathered
     }
 
     /// The VRRP instances that hold none of the cluster's VIPs, on the hosts where another one does.

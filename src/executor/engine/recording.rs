@@ -1,7 +1,7 @@
 //! Appends all that diagnosis is given to the file that `RMQTOP_TEST_RECORD` names, one JSON value on each line. The
 //! recordings in `tests/fixtures/outages` are made this way.
 
-use rmqtop_history::Gathered;
+use rmqtop_model::Gathered;
 use rmqtop_model::Observation;
 use serde::{Deserialize, Serialize};
 use std::fs::OpenOptions;

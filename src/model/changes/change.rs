@@ -1,5 +1,6 @@
 //! What can change in a cluster, each with its old and its new value. `watch` prints these as JSON.
 
+use super::logged::LoggedChange;
 use crate::subject::{self, Subject};
 use crate::{
     ApplicationName, Front, HostName, NodeName, NodeState, Policy, QueueName, ServerStatus, Shown,
@@ -178,6 +179,9 @@ pub enum ChangeKind {
         #[serde(skip)]
         place: Box<ObjectPlace>,
     },
+    /// It is older than the first look, so `watch` never prints it.
+    #[serde(skip)]
+    Logged(Box<LoggedChange>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -272,6 +276,21 @@ impl Change {
     pub fn earliest(&self) -> Timestamp {
         self.at.saturating_sub(self.unseen_for).unwrap_or(self.at)
     }
+
+    /// When it was over. Only a change from the logs has a length.
+    pub fn latest(&self) -> Timestamp {
+        self.kind
+            .logged()
+            .and_then(|logged| logged.end)
+            .unwrap_or(self.at)
+    }
+
+    /// Whether the logs show its beginning, and no end.
+    pub fn is_open(&self) -> bool {
+        self.kind
+            .logged()
+            .is_some_and(|logged| logged.end.is_none())
+    }
 }
 
 impl QueueConsumers {
@@ -287,6 +306,13 @@ impl QueueConsumers {
 }
 
 impl ChangeKind {
+    pub fn logged(&self) -> Option<&LoggedChange> {
+        let Self::Logged(logged) = self else {
+            return None;
+        };
+        Some(logged)
+    }
+
     /// Whether it only says in what state something was first seen.
     pub const fn is_first_sighting(&self) -> bool {
         matches!(

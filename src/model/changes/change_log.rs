@@ -1,4 +1,4 @@
-//! The one log of changes. The Timeline and `watch` follow it; findings and details search it.
+//! The one log of changes. The Timeline and `watch` follow it; findings, details and `history` search it.
 
 use super::change::{Change, ChangeKind, ObjectKind};
 use super::detection::LastStates;
@@ -22,6 +22,8 @@ const ONE_ROUND: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Clone, Default)]
 pub struct ChangeLog {
+    /// What the logs say of the time before the first look; the oldest first.
+    earlier: Arc<[Change]>,
     /// In the order in which they were noticed.
     entries: VecDeque<Arc<Change>>,
     pub(super) last: Box<LastStates>,
@@ -53,7 +55,7 @@ impl Model {
 
     /// The changes that concern any of these things, the latest first.
     pub fn changes_of<'a>(&'a self, things: &'a [Subject]) -> impl Iterator<Item = &'a Change> {
-        let all = self.changes.entries().rev();
+        let all = self.changes.with_earlier().rev();
         all.filter(|change| things.iter().any(|thing| change.kind.concerns(thing, self)))
     }
 
@@ -87,7 +89,18 @@ impl ChangeLog {
         self.first_look.unwrap_or(Timestamp::MAX)
     }
 
-    /// The oldest first.
+    /// Takes from the logs what the readings cannot have shown.
+    pub fn learn_earlier(&mut self, logged: &[Change]) {
+        let earlier = logged.iter().filter(|change| change.at < self.since());
+        self.earlier = earlier.cloned().collect();
+    }
+
+    /// What the logs say of the time before the first look, and then `entries`.
+    pub fn with_earlier(&self) -> impl DoubleEndedIterator<Item = &Change> {
+        self.earlier.iter().chain(self.entries())
+    }
+
+    /// What the readings have shown; the oldest first.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = &Change> + Clone {
         self.entries.iter().map(Arc::as_ref)
     }

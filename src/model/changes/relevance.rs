@@ -39,7 +39,7 @@ impl ChangeKind {
                 vhost: vhost.clone(),
                 name: PolicyName(name.clone()),
             },
-            Self::Policy { .. } | Self::Connections { .. } => model.subject(),
+            Self::Policy { .. } | Self::Connections { .. } | Self::Logged(_) => model.subject(),
             Self::QueuePolicy { vhost, queues, .. } => match queues.as_slice() {
                 [only] => Subject::queue(vhost, only),
                 _ => Subject::Clients,
@@ -55,6 +55,9 @@ impl ChangeKind {
 
     /// Whether it has changed this thing, or what this thing is made of.
     pub fn concerns(&self, thing: &Subject, model: &Model) -> bool {
+        if let Self::Logged(logged) = self {
+            return logged.concerns(thing, model);
+        }
         if *thing != Subject::Clients && self.subject(model).is_about(thing) {
             return true;
         }

@@ -101,6 +101,11 @@ impl Span {
     }
 }
 
+/// Whole seconds; negative if `to` is earlier.
+pub fn seconds(from: Timestamp, to: Timestamp) -> i64 {
+    to.duration_since(from).as_secs()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -126,6 +126,7 @@ impl fmt::Display for ChangeKind {
                 placed(queue, vhost),
                 count(*from, "message")
             ),
+            Self::Logged(logged) => logged.fmt(f),
             Self::Connections { from, to } => write!(f, "{to} client connections, was {from}"),
             Self::Application {
                 name,

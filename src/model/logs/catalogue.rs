@@ -1,8 +1,9 @@
-//! The one catalogue of error texts: the words that give each away, what it means, and what to do. Findings, plans and
+//! The one catalogue of log texts: the words that give each away, what it means, and what to do. Findings, plans and
 //! `history` all ask here, and quote a text that is not listed. `rows` has the faults of programs, `clients` those of
-//! clients, and `fatal` the lines with which a broker ends.
+//! clients, `fatal` the lines with which a broker ends, and `events` what programs log of their own course.
 
 pub(super) mod clients;
+pub(crate) mod events;
 pub mod fatal;
 mod rows;
 

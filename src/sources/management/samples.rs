@@ -8,7 +8,7 @@ use super::{Api, ClusterView, expect_ok};
 use crate::polling::poller::unhurried;
 use jiff::Timestamp;
 use rmqtop_commands::broker::api::encoded;
-use rmqtop_history::{ChartSeries, ChartStep, PastTraffic, SampleQuery, Window};
+use rmqtop_model::{ChartSeries, ChartStep, PastTraffic, SampleQuery, Window};
 use rmqtop_model::{DatedSamples, HostName, SourceFailure, SourceKind, Subject, VhostName, clock};
 use serde_json::Value;
 use std::sync::Arc;

@@ -12,8 +12,9 @@ use rmqtop_commands::Denied;
 use rmqtop_console::{
     App, Backend, Effect, Msg, Planned, Recheck, Reply, Sampled, SavedAs, Theme, Views,
 };
+use rmqtop_diagnosis::Chronicle;
 use rmqtop_executor::RunHandle;
-use rmqtop_history::Window;
+use rmqtop_model::Window;
 use rmqtop_model::queues::depths;
 use rmqtop_model::{HostName, Mode, Observation, Pace, clock};
 use rmqtop_sources::Watch;
@@ -116,9 +117,8 @@ impl EngineBackend {
         // A task of its own, so that reconstructing a long day delays no news of a run.
         let history = tokio::spawn(async move {
             tokio::time::sleep(HISTORY_DELAY).await;
-            engine
-                .history(window, Vec::new(), depths::FEW, &|_| ())
-                .await
+            let gathered = engine.history(window, depths::FEW, &|_| ()).await;
+            Chronicle::from_gathered(gathered, &engine.cluster.inventory, Vec::new())
         });
         let history = stream::once(history).flat_map(stream::iter);
         let all = stream::select_all([

@@ -14,14 +14,14 @@ use rmqtop_connections::Cluster;
 use rmqtop_console::Filter;
 use rmqtop_executor::Engine;
 use rmqtop_executor::engine::empty_model;
-use rmqtop_history::evidence::record::tagged;
-use rmqtop_history::{LogSource, Window};
+use rmqtop_model::history::record::tagged;
 use rmqtop_model::logs::lines::KEPT;
 use rmqtop_model::logs::reader::lines;
 use rmqtop_model::{
     HostEntry, HostName, LogEntry, LogPage, Model, Observation, Payload, Program, SourceId,
     SourceKind, clock,
 };
+use rmqtop_model::{LogSource, Window};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

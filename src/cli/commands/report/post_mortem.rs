@@ -2,7 +2,7 @@
 
 use super::time;
 use rmqtop_console::App;
-use rmqtop_history::{Chronicle, Incident};
+use rmqtop_diagnosis::{Chronicle, Incident};
 use rmqtop_model::Document;
 
 /// How many log entries stand below an incident.
@@ -77,7 +77,7 @@ fn write_incident(document: &mut Document, app: &App, incident: &Incident) {
         let at = time(app, record.at);
         entries.push(format!(
             "{at} {} {}: {}",
-            record.host, record.origin, record.text
+            record.host, record.writer, record.text
         ));
     }
     if !entries.is_empty() {

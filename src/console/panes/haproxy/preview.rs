@@ -10,7 +10,7 @@ use crate::widgets::glyphs::Glyph;
 use crate::widgets::{paint, text, words};
 use jiff::Timestamp;
 use ratatui::text::Span;
-use rmqtop_history::IncidentKind;
+use rmqtop_model::IncidentKind;
 use rmqtop_model::text::words::count;
 use rmqtop_model::{HostName, KnownServer, Shown, Subject};
 
@@ -70,22 +70,17 @@ fn failure(scene: &Scene<'_>, known: &KnownServer<'_>) -> Option<(Timestamp, Str
         ));
     }
     let name = Shown::new(&known.full_name());
-    let logged = scene
-        .app
-        .earlier
-        .chronicle
-        .as_ref()?
-        .path_events
-        .iter()
-        .rfind(|event| {
-            event.kind == IncidentKind::ServerDown
-                && event.names.contains(&name)
-                && event
-                    .peer
-                    .as_ref()
-                    .is_some_and(|peer| peer.raw() == known.on.as_str())
-        })?;
-    Some((logged.start, logged.cause.clone()?))
+    let mut changes = scene.app.model.changes.with_earlier().rev();
+    changes.find_map(|change| {
+        let logged = change.kind.logged()?;
+        if logged.kind != IncidentKind::ServerDown
+            || !logged.names.contains(&name)
+            || !logged.is_seen_by(known.on)
+        {
+            return None;
+        }
+        Some((change.at, logged.cause.clone()?))
+    })
 }
 
 fn last_failed_check(page: &mut Page<'_>, servers: &[KnownServer<'_>]) {

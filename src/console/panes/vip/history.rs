@@ -8,10 +8,10 @@ use crate::widgets::glyphs::Glyph;
 use crate::widgets::text;
 use jiff::{SignedDuration, Timestamp};
 use ratatui::text::Span;
-use rmqtop_history::{IncidentKind, PathEvent};
 use rmqtop_model::changes::change::holder_names as names;
 use rmqtop_model::text::format;
 use rmqtop_model::{Failing, HostName, Ordered, Shown, Subject, Takeover, VipView};
+use rmqtop_model::{IncidentKind, LoggedChange};
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 const LISTED: usize = 200;
@@ -41,18 +41,13 @@ pub(super) fn preview(page: &mut Page<'_>, thing: &Subject) {
 }
 
 /// What the logs say about the time before this session.
-fn logged<'a>(scene: &Scene<'a>) -> impl DoubleEndedIterator<Item = &'a PathEvent> + use<'a> {
-    let started = scene.app.gauges.started;
-    let events = scene
-        .app
-        .earlier
-        .chronicle
-        .iter()
-        .flat_map(|chronicle| &chronicle.path_events);
-    events.filter(move |event| {
-        event.kind != IncidentKind::ServerDown
-            && started.is_none_or(|started| event.start < started)
-    })
+fn logged<'a>(
+    scene: &Scene<'a>,
+) -> impl DoubleEndedIterator<Item = (Timestamp, &'a LoggedChange)> + use<'a> {
+    let changes = scene.app.model.changes.with_earlier();
+    changes
+        .filter_map(|change| Some((change.at, change.kind.logged()?)))
+        .filter(|(_, event)| event.kind.is_of_vip())
 }
 
 /// From when on every move is known.
@@ -79,7 +74,7 @@ fn known_since(scene: &Scene<'_>) -> Timestamp {
 /// The oldest first.
 fn tenures<'a>(scene: &Scene<'a>, vip: &'a VipView) -> Vec<Tenure<'a>> {
     let mut tenures = Vec::new();
-    for event in logged(scene) {
+    for (start, event) in logged(scene) {
         let [host, peer] = [&event.host, &event.peer].map(|name| name.as_ref().map(Shown::raw));
         let before = if event.kind == IncidentKind::VipVacant {
             host
@@ -87,7 +82,7 @@ fn tenures<'a>(scene: &Scene<'a>, vip: &'a VipView) -> Vec<Tenure<'a>> {
             peer
         };
         tenures.push(Tenure {
-            until: event.start,
+            until: start,
             holders: Vec::from_iter(before),
         });
         let both = host
@@ -196,16 +191,16 @@ pub(super) fn moves(page: &mut Page<'_>) {
         Some((seen.at.wall, words, seen.cause))
     });
     // Every move begins with a short vacancy.
-    let is_handover = |event: &PathEvent| {
+    let is_handover = |start: Timestamp, event: &LoggedChange| {
         event.kind == IncidentKind::VipVacant
             && event
                 .end
-                .is_some_and(|end| end.duration_since(event.start).as_secs() <= 5)
+                .is_some_and(|end| end.duration_since(start).as_secs() <= 5)
     };
     let earlier = logged(&scene)
         .rev()
-        .filter(|event| !is_handover(event))
-        .map(|event| {
+        .filter(|(start, event)| !is_handover(*start, event))
+        .map(|(start, event)| {
             let words = match (&event.peer, &event.host) {
                 (Some(from), Some(to))
                     if event.kind == IncidentKind::VipMove && from != to && !has_several =>
@@ -214,7 +209,7 @@ pub(super) fn moves(page: &mut Page<'_>) {
                 }
                 _ => event.title.clone(),
             };
-            (event.start, words, event.cause.as_deref())
+            (start, words, event.cause.as_deref())
         });
     let moves: Vec<_> = seen.chain(earlier).collect();
     page.heading("Moves");

@@ -1,12 +1,12 @@
-//! Owns the causes in the timeline. A change is seen before its cause, so a recent entry gets a better
-//! one as the other sources answer.
+//! Keeps the causes of the Timeline up to date; diagnosis finds them. A change is seen before its cause, so a
+//! recent entry gets a better one as the other sources answer.
 
 use super::{Changes, Event, RunNote, TimelineEntry, VipMove};
 use rmqtop_diagnosis::FindingChange;
-use rmqtop_diagnosis::{Finding, Rule, Trait, VipDeparture};
+use rmqtop_diagnosis::{Finding, VipDeparture, of_change};
 use rmqtop_model::Change;
 use rmqtop_model::ChangeKind;
-use rmqtop_model::{Model, Moment, NodeState, ServerStatus, Subject};
+use rmqtop_model::{Model, Moment};
 use rmqtop_runbooks::RunOutcome;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -96,70 +96,48 @@ impl Changes {
 
     /// Replaces the first cause of a recent fault: an API refuses connections a moment
     /// before its host shows whether the app has stopped or the process was killed.
-    pub(super) fn explain_faults(&mut self, findings: &[Finding], now: Moment) {
+    pub(super) fn explain_faults(&mut self, model: &Model, findings: &[Finding], now: Moment) {
         let is_recent = |entry: &&mut Box<TimelineEntry>| now.since(entry.at) < EXPLAINED_WITHIN;
         let mut has_state = BTreeSet::new();
         for entry in self.entries.iter_mut().rev().take_while(is_recent) {
-            let about = &entry.about;
-            let all = findings.iter().filter(|finding| !finding.expected);
-            // What a run caused stops being expected when the run ends, but it has no other cause.
-            if let Event::Finding(change) = &entry.what
-                && let FindingChange::Opened { finding } = &**change
-                && !finding.expected
-            {
-                let same = all
-                    .clone()
-                    .find(|other| other.rule == finding.rule && other.subject == *about);
-                entry.cause = same
-                    .and_then(|same| behind(same, findings))
-                    .or(entry.cause.take());
-            }
-            let Event::Cluster(change) = &entry.what else {
-                continue;
-            };
-            let cause = if matches!(**change, ChangeKind::Leaders { .. }) {
-                of_leaders(change, findings)
-            } else if matches!(**change, ChangeKind::Source { error: Some(_), .. }) {
-                let silences = all.filter(|it| it.rule == Rule::S1 && it.subject == *about);
-                silences
-                    .filter_map(|it| root(it, findings))
-                    .map(|finding| finding.title.to_string())
-                    .next()
-            } else if matches!(
-                **change,
-                ChangeKind::Node { .. } | ChangeKind::Server { .. }
-            ) {
-                // The findings explain only the latest state.
-                let is_latest = has_state.insert(about.clone()) && !has_recovered(change);
-                let is_open = entry.cause.is_none() || now.since(entry.at) < CORRECTED_WITHIN;
-                let same = findings.iter().find(|it| describes(it, about, change));
-                same.filter(|it| is_latest && is_open && !it.expected)
-                    .and_then(|it| behind(it, findings))
-            } else {
-                None
+            let cause = match &entry.what {
+                // What a run caused stops being expected when the run ends, but it has no other cause.
+                Event::Finding(change) if matches!(**change, FindingChange::Opened { .. }) => {
+                    of_finding(change, findings, None)
+                }
+                Event::Cluster(change) => {
+                    let is_state = matches!(
+                        **change,
+                        ChangeKind::Node { .. } | ChangeKind::Server { .. }
+                    );
+                    // The findings explain only the latest state.
+                    let is_outdated = is_state && !has_state.insert(entry.about.clone());
+                    let is_settled = is_state
+                        && entry.cause.is_some()
+                        && now.since(entry.at) >= CORRECTED_WITHIN;
+                    if is_outdated || is_settled || matches!(**change, ChangeKind::Vip { .. }) {
+                        continue;
+                    }
+                    of_change::cause(model, change, findings, now).map(|cause| cause.to_string())
+                }
+                Event::Finding(_) | Event::Run { .. } | Event::Group(_) | Event::Incident(_) => {
+                    None
+                }
             };
             entry.cause = cause.or(entry.cause.take());
         }
     }
 }
 
-/// The cause of a new state: the run behind it, or else the root or cause of its subject's finding.
-pub(super) fn of_state(
-    subject: &Subject,
+/// The run that is expected to cause this new state.
+pub(super) fn expected_of(
+    model: &Model,
     change: &ChangeKind,
     findings: &[Finding],
     run: Option<&RunNote>,
 ) -> Option<String> {
-    let finding = findings
-        .iter()
-        .find(|finding| describes(finding, subject, change))?;
-    if finding.expected {
-        return run.map(by);
-    }
-    if has_recovered(change) {
-        return None;
-    }
-    behind(finding, findings)
+    let finding = of_change::reported_by(model, change, findings)?;
+    if finding.expected { run.map(by) } else { None }
 }
 
 pub(super) fn of_finding(
@@ -171,70 +149,16 @@ pub(super) fn of_finding(
     if own.expected {
         return run.map(by);
     }
-    behind(
-        findings
-            .iter()
-            .find(|finding| finding.rule == own.rule && finding.subject == own.subject)?,
-        findings,
-    )
+    let same = findings.iter().find(|finding| {
+        finding.rule == own.rule && finding.subject == own.subject && !finding.expected
+    })?;
+    Some(same.cause_among(findings)?.to_string())
 }
 
 fn by(run: &RunNote) -> String {
     format!("by the run {}", run.words)
 }
 
-/// Leaders leave a member that is away or drained; nothing on their new member explains it.
-pub(super) fn of_leaders(change: &ChangeKind, findings: &[Finding]) -> Option<String> {
-    let ChangeKind::Leaders { from: member, .. } = change else {
-        return None;
-    };
-    let member = Subject::Node(member.clone());
-    let mut all = findings
-        .iter()
-        .filter(|it| it.subject == member && !it.expected);
-    let away = all.find(|it| matches!(it.rule, Rule::N1 | Rule::N2));
-    away.map(|finding| finding.title.to_string())
-}
-
-/// Whether the finding reports the state after this change. One about a member's disk does not say why it stopped.
-fn describes(finding: &Finding, subject: &Subject, change: &ChangeKind) -> bool {
-    finding.subject.is_about(subject)
-        && (!matches!(change, ChangeKind::Node { .. })
-            || finding.rule.has(Trait::Member)
-            || finding.expected)
-}
-
 fn during(run: &RunNote) -> String {
     format!("during the run {}", run.words)
-}
-
-/// Whether something is well again; what is still wrong does not explain that.
-fn has_recovered(change: &ChangeKind) -> bool {
-    matches!(
-        change,
-        ChangeKind::Source { error: None, .. }
-            | ChangeKind::Node {
-                to: NodeState::Running,
-                ..
-            }
-            | ChangeKind::Server {
-                to: ServerStatus::Up(None),
-                ..
-            }
-    )
-}
-
-/// The title of the root of `finding`, or else its first cause.
-fn behind(finding: &Finding, all: &[Finding]) -> Option<String> {
-    let mut causes = finding.causes.iter();
-    let proved = causes.find(|cause| cause.fact().is_some());
-    let root = root(finding, all).map(|root| root.title.to_string());
-    root.or_else(|| proved.map(ToString::to_string))
-}
-
-/// The finding from which `finding` follows.
-fn root<'a>(finding: &Finding, all: &'a [Finding]) -> Option<&'a Finding> {
-    let root = finding.consequence_of.as_ref()?;
-    all.iter()
-        .find(|it| it.rule == root.rule && it.subject == root.subject)
 }

@@ -3,8 +3,8 @@
 
 use super::{Changes, Event, TimelineEntry, retention};
 use rmqtop_diagnosis::FindingChange;
+use rmqtop_diagnosis::Incident;
 use rmqtop_diagnosis::Severity;
-use rmqtop_history::Incident;
 use rmqtop_model::ChangeKind;
 use rmqtop_model::{Moment, Subject};
 use std::time::Duration;

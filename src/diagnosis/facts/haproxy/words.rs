@@ -52,7 +52,7 @@ pub struct SetAside {
 }
 
 impl SetAside {
-    /// What keeps new clients from it, and who set that: `weight 0, set by a person or in haproxy.cfg`.
+    /// What keeps new clients from it, and who set that: `weight 0, set by a command or in haproxy.cfg`.
     fn way(&self) -> String {
         let server = &self.server;
         if self.is_by_run {

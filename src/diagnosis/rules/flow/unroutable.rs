@@ -2,6 +2,7 @@
 
 use super::clients::{labels, whereabouts};
 use crate::causes::cause::{Cause, WithStep};
+use crate::causes::linker::Thing;
 use crate::facts::{Fact, RouteFact};
 use crate::findings::finding::Finding;
 use crate::findings::{Check, Severity};
@@ -11,7 +12,7 @@ use rmqtop_model::definitions::catalog::exchange_name;
 use rmqtop_model::metrics::flow::{self, UNROUTABLE_SPAN};
 use rmqtop_model::{
     ConsumingClient, ExchangeFlow, FlowReport, Model, Moment, Policy, PolicyPattern, Resource,
-    Rmqtop, SourceKind, Subject, Target, Thing, Unrouted, VhostName,
+    Rmqtop, SourceKind, Subject, Target, Unrouted, VhostName,
 };
 use rmqtop_runbooks::{Advice, Runbook, advice};
 use std::collections::BTreeMap;

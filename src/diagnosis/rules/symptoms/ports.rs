@@ -1,7 +1,7 @@
 //! F4: a client port fails its probe. F7: the broker advertises a name that does not resolve. This machine may be kept out on
 //! purpose, and may lack the clients' CA, so a failed probe is an outage only with a sign from the clients themselves.
 
-use super::stopped::{Episode, episodes};
+use super::stopped::{Standstill, standstills};
 use crate::causes::cause::Cause;
 use crate::causes::cause::WithStep;
 use crate::facts::SymptomFact;
@@ -100,7 +100,7 @@ fn is_balanced(model: &Model, port: u16, now: Moment) -> bool {
 }
 
 pub(crate) fn needs_connections(model: &Model, now: Moment) -> bool {
-    let has_stopped = || !episodes(model, now).is_empty();
+    let has_stopped = || !standstills(model, now).is_empty();
     model.ports.values().any(|reading| {
         reading
             .last()
@@ -118,12 +118,12 @@ pub(crate) fn cut_off_at_balancers(model: &Model, port: Option<u16>, now: Moment
             && (port.is_none() || row.ends.map(|ends| ends.broker.port()) == port)
     };
     let clients: Vec<&ConnectionRow> = listed(model, now)?.iter().filter(is_balanced).collect();
-    let episode = episodes(model, now).into_iter().find(|episode| {
+    let standstill = standstills(model, now).into_iter().find(|standstill| {
         clients
             .iter()
-            .any(|row| episode.has_silenced(row.vhost.as_ref()))
+            .any(|row| standstill.has_silenced(row.vhost.as_ref()))
     })?;
-    (!clients.iter().any(|row| is_alive(row, now))).then_some(episode.seconds_ago)
+    (!clients.iter().any(|row| is_alive(row, now))).then_some(standstill.seconds_ago)
 }
 
 fn listed(model: &Model, now: Moment) -> Option<&[ConnectionRow]> {
@@ -182,7 +182,7 @@ impl FailedProbe<'_> {
     /// A port that nobody uses must not take the blame for a job that has ended, and no certificate cuts an open session.
     fn may_cause(
         &self,
-        episode: &Episode<'_>,
+        standstill: &Standstill<'_>,
         clients: &[&ConnectionRow],
         model: &Model,
         now: Moment,
@@ -191,13 +191,13 @@ impl FailedProbe<'_> {
             PortFault::Closed(_) => {
                 clients
                     .iter()
-                    .any(|row| episode.has_silenced(row.vhost.as_ref()))
+                    .any(|row| standstill.has_silenced(row.vhost.as_ref()))
                     || (clients.is_empty()
                         && self.has_open_neighbour
                         && self.probe.leads_to.is_some()
-                        && episode.has_closings(model, now))
+                        && standstill.has_closings(model, now))
             }
-            PortFault::NoListener => episode.has_closings(model, now),
+            PortFault::NoListener => standstill.has_closings(model, now),
             PortFault::NoHandshake(_) | PortFault::MissingIssuer(_) | PortFault::Lapsed(_) => false,
         }
     }
@@ -228,8 +228,8 @@ impl FailedProbe<'_> {
         if alerts.is_none() && !has_lapsed && clients.iter().any(|row| is_alive(row, now)) {
             return None;
         }
-        let stop = episodes(model, now).into_iter().find(|episode| {
-            listed(model, now).is_some() && self.may_cause(episode, &clients, model, now)
+        let stop = standstills(model, now).into_iter().find(|standstill| {
+            listed(model, now).is_some() && self.may_cause(standstill, &clients, model, now)
         });
         let began = alerts
             .as_ref()
@@ -239,7 +239,7 @@ impl FailedProbe<'_> {
                     .as_secs()
                     .unsigned_abs()
             })
-            .or(stop.map(|episode| episode.seconds_ago));
+            .or(stop.map(|standstill| standstill.seconds_ago));
         let severity = match began {
             Some(_) => Severity::Critical,
             None if has_lapsed => Severity::Warning,

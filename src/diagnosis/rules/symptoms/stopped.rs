@@ -44,14 +44,14 @@ const SPREAD: u64 = 30;
 const FEW_QUEUES: usize = 3;
 
 /// The flows that stopped together.
-pub(super) struct Episode<'a> {
+pub(super) struct Standstill<'a> {
     stops: Vec<&'a Stop>,
     pub(super) seconds_ago: u64,
     /// Whether other queues stopped at the same time, so that a client which went idle then may belong to those.
     has_siblings: bool,
 }
 
-impl Episode<'_> {
+impl Standstill<'_> {
     /// Empty if the whole cluster has stopped.
     pub(super) fn vhosts(&self) -> BTreeSet<&VhostName> {
         let is_general = self.stops.iter().any(|stop| stop.vhost.is_none());
@@ -200,7 +200,7 @@ pub(crate) fn is_flowing(model: &Model, subject: &Subject, now: Moment) -> bool 
 }
 
 /// The newest first.
-pub(super) fn episodes(model: &Model, now: Moment) -> Vec<Episode<'_>> {
+pub(super) fn standstills(model: &Model, now: Moment) -> Vec<Standstill<'_>> {
     let mut stops: Vec<&Stop> = model
         .current_flow(now)
         .iter()
@@ -211,7 +211,7 @@ pub(super) fn episodes(model: &Model, now: Moment) -> Vec<Episode<'_>> {
     }
     stops.order_by_key(|stop| stop.silence.seconds);
     let delay = model.flow.age(now).unwrap_or_default().as_secs();
-    let mut all: Vec<Episode<'_>> = Vec::new();
+    let mut all: Vec<Standstill<'_>> = Vec::new();
     for stop in stops {
         let seconds_ago = stop.silence.seconds + delay;
 
@@ -220,20 +220,20 @@ pub(super) fn episodes(model: &Model, now: Moment) -> Vec<Episode<'_>> {
         }
         match all
             .last_mut()
-            .filter(|episode| seconds_ago - episode.seconds_ago <= SPREAD)
+            .filter(|standstill| seconds_ago - standstill.seconds_ago <= SPREAD)
         {
-            Some(episode) => episode.stops.push(stop),
-            None => all.push(Episode {
+            Some(standstill) => standstill.stops.push(stop),
+            None => all.push(Standstill {
                 stops: vec![stop],
                 has_siblings: false,
                 seconds_ago,
             }),
         }
     }
-    let all = all.into_iter().flat_map(Episode::by_vhost);
-    all.flat_map(|episode| episode.by_queue(delay))
-        .filter(|episode| {
-            !episode
+    let all = all.into_iter().flat_map(Standstill::by_vhost);
+    all.flat_map(|standstill| standstill.by_queue(delay))
+        .filter(|standstill| {
+            !standstill
                 .stops
                 .iter()
                 .any(|stop| has_resumed(model, stop, now))
@@ -288,15 +288,15 @@ fn has_resumed(model: &Model, stop: &Stop, now: Moment) -> bool {
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut seen = BTreeSet::new();
-    let all = episodes(model, now);
+    let all = standstills(model, now);
     all.iter()
-        .filter_map(|episode| {
-            let mut finding = finding(model, episode, now)?;
-            finding.activity = episode.lead().map(|lead| lead.activity);
+        .filter_map(|standstill| {
+            let mut finding = finding(model, standstill, now)?;
+            finding.activity = standstill.lead().map(|lead| lead.activity);
             Some(evidence::add(
-                with_desertion(finding, episode, &all),
+                with_desertion(finding, standstill, &all),
                 model,
-                episode,
+                standstill,
                 now,
             ))
         })
@@ -305,12 +305,16 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 }
 
 /// Jobs end one by one. If most applications go at once with most of the traffic, something has cut them off.
-fn with_desertion(mut finding: Finding, episode: &Episode<'_>, all: &[Episode<'_>]) -> Finding {
-    let Some(general) = episode.stops.iter().find(|stop| stop.vhost.is_none()) else {
+fn with_desertion(
+    mut finding: Finding,
+    standstill: &Standstill<'_>,
+    all: &[Standstill<'_>],
+) -> Finding {
+    let Some(general) = standstill.stops.iter().find(|stop| stop.vhost.is_none()) else {
         return finding;
     };
     let served = || {
-        episode
+        standstill
             .stops
             .iter()
             .filter(|stop| stop.queue.is_some() && stop.was_consumed)
@@ -318,11 +322,11 @@ fn with_desertion(mut finding: Finding, episode: &Episode<'_>, all: &[Episode<'_
     // Consumers are counted only now. If traffic went on for a minute and then stopped too, they may have left only then.
     let has_later_stop = all
         .iter()
-        .any(|other| other.seconds_ago + 2 * SPREAD < episode.seconds_ago);
+        .any(|other| other.seconds_ago + 2 * SPREAD < standstill.seconds_ago);
     let is_dated =
-        !has_later_stop && (general.silence.is_total || episode.seconds_ago <= 5 * SPREAD);
+        !has_later_stop && (general.silence.is_total || standstill.seconds_ago <= 5 * SPREAD);
     let left_then = |stop: &Stop| {
-        stop.consumers == Some(0) && (is_dated || episode.has_silenced(stop.vhost.as_ref()))
+        stop.consumers == Some(0) && (is_dated || standstill.has_silenced(stop.vhost.as_ref()))
     };
     let deserted = served().filter(|stop| left_then(stop)).count();
     // One application may have had most of the traffic, among many that are still connected.
@@ -333,7 +337,7 @@ fn with_desertion(mut finding: Finding, episode: &Episode<'_>, all: &[Episode<'_
     let is_wide = vhosts.len() > 1 || general.consumers <= Some(deserted as u64 * 4);
     let stopped = SymptomFact::TrafficStopped {
         stop: Stop::clone(general),
-        seconds_ago: episode.seconds_ago,
+        seconds_ago: standstill.seconds_ago,
     };
     let fact = Box::new(stopped.into());
     finding.title = if is_wide && deserted >= 2 && deserted * 2 > served().count() {
@@ -365,12 +369,12 @@ fn subject(stop: &Stop) -> Subject {
     }
 }
 
-fn finding(model: &Model, episode: &Episode<'_>, now: Moment) -> Option<Finding> {
-    let lead = episode.lead()?;
+fn finding(model: &Model, standstill: &Standstill<'_>, now: Moment) -> Option<Finding> {
+    let lead = standstill.lead()?;
     let flow = model.current_flow(now)?;
     let reconnects = reconnects(&flow.totals, lead);
     let severity = reconnects.map_or(Severity::Info, |_| Severity::Warning);
-    let of_queues = || episode.stops.iter().filter(|stop| stop.queue.is_some());
+    let of_queues = || standstill.stops.iter().filter(|stop| stop.queue.is_some());
     let queue = flow
         .queues
         .iter()
@@ -391,32 +395,32 @@ fn finding(model: &Model, episode: &Episode<'_>, now: Moment) -> Option<Finding>
             clients: describe(model, clients),
         });
     }
-    facts.extend(extent(episode, lead));
+    facts.extend(extent(standstill, lead));
     facts.extend(reconnects.map(|more_per_second| SymptomFact::Reconnecting { more_per_second }));
     Some(
         Finding::new(Rule::F2, severity, subject(lead), title)
             .evidence(facts)
-            .causes([Cause::not_known(step(model, lead, episode))])
+            .causes([Cause::not_known(step(model, lead, standstill))])
             .also_about(
                 of_queues()
                     .filter(|stop| **stop != lead)
                     .take(20)
                     .map(|stop| subject(stop)),
             )
-            .began(now.earlier(Duration::from_secs(episode.seconds_ago)))
-            .in_vhosts(episode.vhosts()),
+            .began(now.earlier(Duration::from_secs(standstill.seconds_ago)))
+            .in_vhosts(standstill.vhosts()),
     )
 }
 
 /// The other queues, and the virtual hosts, that have stopped with `lead`.
-fn extent(episode: &Episode<'_>, lead: &Stop) -> Vec<SymptomFact> {
-    let others = episode
+fn extent(standstill: &Standstill<'_>, lead: &Stop) -> Vec<SymptomFact> {
+    let others = standstill
         .stops
         .iter()
         .filter(|stop| **stop != lead)
         .filter_map(|stop| Some((stop.vhost.as_ref(), stop.queue.as_ref()?.0.raw())));
     let queues = family::summary(&others.collect::<Vec<_>>());
-    let vhosts = episode
+    let vhosts = standstill
         .stops
         .iter()
         .filter_map(|stop| stop.vhost.clone())

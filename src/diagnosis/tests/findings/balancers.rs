@@ -81,7 +81,7 @@ fn servers_that_are_all_up_with_weight_0_count_as_no_server() {
     );
     assert_eq!(
         finding(&cluster, "S3", "mq-node1").title,
-        "rabbit-node1 sends mq-node1 no new clients (weight 0, set by a person or in haproxy.cfg); \
+        "rabbit-node1 sends mq-node1 no new clients (weight 0, set by a command or in haproxy.cfg); \
          rabbit-node2 does"
     );
 }

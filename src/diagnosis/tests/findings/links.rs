@@ -139,10 +139,10 @@ fn a_split_that_was_seen_to_begin_explains_no_earlier_stop(
     let (mut scene, mut seen) = (healthy(), Seen::default());
     scene.sees(1, Payload::Vip(addresses(1, Vip::Held)));
     scene.passes(SECOND);
-    review(&scene.model, &mut seen, None, scene.now);
+    review(&scene.model, &mut seen, scene.now);
     scene.passes(SECOND);
     scene.sees(0, flow(&json!({ "stops": [stop("orders", seconds)] })));
-    let found = review(&scene.model, &mut seen, None, scene.now);
+    let found = review(&scene.model, &mut seen, scene.now);
     let stop = found.iter().find(|finding| finding.id() == "F2").unwrap();
     assert_eq!(stop.consequence_of.is_some(), is_linked, "{found:#?}");
 }

@@ -15,9 +15,9 @@ use rstest::rstest;
 use std::time::Duration;
 
 #[rstest]
-#[case("MAINT", "MAINT, by a person, or by `disabled` in haproxy.cfg")]
-#[case("DRAIN", "DRAIN, by a person")]
-#[case("DRAIN (agent)", "DRAIN (agent), by its agent or by a person")]
+#[case("MAINT", "MAINT, by a command, or by `disabled` in haproxy.cfg")]
+#[case("DRAIN", "DRAIN, by a command")]
+#[case("DRAIN (agent)", "DRAIN (agent), by its agent or by a command")]
 #[case(
     "MAINT (resolution)",
     "MAINT (resolution), by DNS: its name does not resolve there"
@@ -53,8 +53,8 @@ fn a_server_disabled_in_two_ways_is_reported_once() {
     let found = finding(&cluster, "S3", "mq-node3");
     assert_eq!(
         found.title,
-        "rabbit-node1 sends mq-node3 no new clients (weight 0, set by a person or in haproxy.cfg), \
-         nor does rabbit-node2 (DRAIN, by a person)"
+        "rabbit-node1 sends mq-node3 no new clients (weight 0, set by a command or in haproxy.cfg), \
+         nor does rabbit-node2 (DRAIN, by a command)"
     );
     let back = "to undo: `set server rabbitmq_cluster/mq-node3 weight 100%` on the runtime \
                 socket of rabbit-node1";
@@ -72,7 +72,7 @@ fn with_backup() -> BalancerReport {
 
 #[test]
 fn a_backup_gets_no_clients_while_others_are_left() {
-    let used = "rabbit-node1 sends mq-node3 no new clients (backup, MAINT, by a person, or by \
+    let used = "rabbit-node1 sends mq-node3 no new clients (backup, MAINT, by a command, or by \
                 `disabled` in haproxy.cfg)";
     let mut cluster = healthy();
     both(&mut cluster, &with_backup());

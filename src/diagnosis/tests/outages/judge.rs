@@ -4,11 +4,13 @@ use crate::faults::Reach;
 use crate::replay::Frame;
 use crate::truth::{Outage, Truth};
 use rmqtop_console::App;
+use rmqtop_diagnosis::Chronicle;
+use rmqtop_diagnosis::Thing;
 use rmqtop_diagnosis::{Cause, Trait};
 use rmqtop_diagnosis::{Finding, Rule, Severity};
-use rmqtop_history::{Chronicle, IncidentKind};
+use rmqtop_model::IncidentKind;
+use rmqtop_model::Shown;
 use rmqtop_model::Subject;
-use rmqtop_model::{Shown, Thing};
 use rmqtop_testkit::recording::Access;
 use std::collections::{BTreeMap, BTreeSet};
 

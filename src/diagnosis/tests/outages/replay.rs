@@ -1,8 +1,8 @@
 //! Plays a recording to the console, a second at a time.
 
 use rmqtop_console::{App, Msg};
+use rmqtop_diagnosis::Chronicle;
 use rmqtop_executor::Entry;
-use rmqtop_history::Chronicle;
 use rmqtop_model::Moment;
 use rmqtop_testkit::recording::{Access, config, console, entries};
 use std::sync::Arc;
@@ -32,7 +32,11 @@ pub(crate) fn replay(name: &str, access: Access, step: Duration, mut show: impl 
                 batch.push(observation);
             }
             Entry::History(gathered) => {
-                let chronicle = Arc::new(gathered.into_chronicle(&cluster.inventory, Vec::new()));
+                let chronicle = Arc::new(Chronicle::from_gathered(
+                    gathered,
+                    &cluster.inventory,
+                    Vec::new(),
+                ));
                 show(Frame::History(&chronicle));
                 // The first is the console's own.
                 if !std::mem::replace(&mut has_history, true) {

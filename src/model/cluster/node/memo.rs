@@ -7,11 +7,11 @@ use crate::moment::Moment;
 use crate::name::NodeName;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-type Gathered = Vec<(NodeName, Moment, Arc<MemberEvidence>)>;
+type KnownEvidence = Vec<(NodeName, Moment, Arc<MemberEvidence>)>;
 
 /// `Some` only during `Model::remembering`, which borrows the model, so it cannot be outdated.
 #[derive(Debug, Default)]
-pub(crate) struct Memo(Mutex<Option<Gathered>>);
+pub(crate) struct Memo(Mutex<Option<KnownEvidence>>);
 
 impl Clone for Memo {
     /// A copy of the model can be changed, so it starts without a memory.
@@ -21,7 +21,7 @@ impl Clone for Memo {
 }
 
 impl Memo {
-    fn get(&self) -> MutexGuard<'_, Option<Gathered>> {
+    fn get(&self) -> MutexGuard<'_, Option<KnownEvidence>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

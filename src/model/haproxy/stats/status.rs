@@ -210,14 +210,14 @@ impl ServerRow {
     pub fn kept_out_by(&self) -> Option<String> {
         let has_agent = self.agent.is_some();
         let person = if has_agent {
-            "by a person or by its agent"
+            "by a command or by its agent"
         } else {
-            "by a person"
+            "by a command"
         };
         let of_agent = if has_agent { ", by its agent" } else { "" };
         let words = match (&self.status, self.weight) {
             (ServerStatus::Up(_) | ServerStatus::NoCheck, Some(0)) => {
-                format!("set by a person{of_agent} or in haproxy.cfg")
+                format!("set by a command{of_agent} or in haproxy.cfg")
             }
             (ServerStatus::DownByAgent, _) => "by its agent".to_owned(),
             (ServerStatus::NoLb(_), _) => "by its check, which answers 404".to_owned(),
@@ -225,9 +225,9 @@ impl ServerRow {
                 Some(tracked) => format!("{person}, or because it follows {tracked}"),
                 None => person.to_owned(),
             },
-            (ServerStatus::DrainByAgent, _) => "by its agent or by a person".to_owned(),
+            (ServerStatus::DrainByAgent, _) => "by its agent or by a command".to_owned(),
             (ServerStatus::Maint, _) => {
-                format!("by a person{of_agent}, or by `disabled` in haproxy.cfg")
+                format!("by a command{of_agent}, or by `disabled` in haproxy.cfg")
             }
             (ServerStatus::MaintByResolution, _) => {
                 "by DNS: its name does not resolve there".to_owned()
@@ -299,7 +299,7 @@ mod tests {
     /// Each status and weight, its meaning, and who set it.
     #[test]
     fn status_and_weight_decide_whether_a_server_takes_clients() {
-        const WEIGHTLESS: &str = "set by a person or in haproxy.cfg";
+        const WEIGHTLESS: &str = "set by a command or in haproxy.cfg";
         let rows = [
             ("UP", Some(1), ServerUsage::Usable, None),
             ("UP 1/3", Some(1), ServerUsage::Usable, None),
@@ -321,18 +321,18 @@ mod tests {
                 ServerUsage::Aside,
                 Some("by its check, which answers 404"),
             ),
-            ("DRAIN", Some(1), ServerUsage::Aside, Some("by a person")),
+            ("DRAIN", Some(1), ServerUsage::Aside, Some("by a command")),
             (
                 "DRAIN (agent)",
                 Some(1),
                 ServerUsage::Aside,
-                Some("by its agent or by a person"),
+                Some("by its agent or by a command"),
             ),
             (
                 "MAINT",
                 Some(1),
                 ServerUsage::Aside,
-                Some("by a person, or by `disabled` in haproxy.cfg"),
+                Some("by a command, or by `disabled` in haproxy.cfg"),
             ),
             (
                 "MAINT (resolution)",
@@ -393,12 +393,12 @@ mod tests {
             agent: Some(Shown::new("L7OK")),
             ..ServerRow::default()
         };
-        let by = "by a person, by its agent, or by `disabled` in haproxy.cfg";
+        let by = "by a command, by its agent, or by `disabled` in haproxy.cfg";
         assert_eq!(server.kept_out_by().as_deref(), Some(by));
         server.agent = None;
         server.status = ServerStatus::Drain(None);
         server.tracks = Some(Shown::new("px/a"));
-        let by = "by a person, or because it follows px/a";
+        let by = "by a command, or because it follows px/a";
         assert_eq!(server.kept_out_by().as_deref(), Some(by));
     }
 }

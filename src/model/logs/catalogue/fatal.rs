@@ -28,6 +28,12 @@ const CRASHES: [&str; 6] = [
     "ets_alloc",
 ];
 
+const WAITS: [&str; 3] = [
+    "Error while waiting for Mnesia tables",
+    "Error while waiting for Khepri",
+    "Timed out waiting for Khepri",
+];
+
 const ORDERLY_STOP: &str = "Application rabbit exited with reason: stopped";
 
 pub fn is_boot_failure(line: &str) -> bool {
@@ -41,4 +47,9 @@ pub fn is_boot_failure(line: &str) -> bool {
 pub fn is_fatal(line: &str) -> bool {
     let is_crash = CRASHES.iter().any(|opening| line.starts_with(opening));
     is_boot_failure(line) || (is_crash && !line.starts_with(ORDERLY_STOP))
+}
+
+/// Whether a booting broker has waited for its peers in vain. It tries again some times before it ends.
+pub fn is_wait_for_peers(line: &str) -> bool {
+    WAITS.iter().any(|opening| line.starts_with(opening))
 }

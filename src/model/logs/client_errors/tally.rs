@@ -3,7 +3,6 @@
 
 use super::fault::{LoggedClient, split};
 use super::{ClientFault, ErrorObject, ErrorReason};
-use crate::changes::causality::Thing;
 use crate::collections::{IntoTree, Ordered};
 use crate::hosts::admission::denial::{Denial, DenialReason, LatestLogin};
 use crate::logs::reader::entries::{Entry, cut};
@@ -296,12 +295,12 @@ impl LogCounter {
 
 impl ClientFault {
     /// The queue that it names.
-    pub fn queue(&self) -> Option<Thing> {
+    pub fn queue(&self) -> Option<(VhostName, QueueName)> {
         let ErrorObject::Queue(name) = self.object.as_ref()? else {
             return None;
         };
         let name = QueueName::new(name.raw());
-        Some(Thing::Queue(self.client.vhost.clone()?, name))
+        Some((self.client.vhost.clone()?, name))
     }
 
     /// What to change, if a rule knows this error.

@@ -6,7 +6,7 @@ use crate::management::flow::{queues, series};
 use crate::management::wire::{count_at, text_at};
 use futures_util::future::join_all;
 use rmqtop_commands::broker::api::encoded;
-use rmqtop_history::Window;
+use rmqtop_model::Window;
 use rmqtop_model::queues::depths::FEW;
 use rmqtop_model::{Ordered, QueuePast, SourceFailure, clock};
 use serde_json::Value;

@@ -3,6 +3,7 @@
 
 use super::grant;
 use crate::causes::cause::NextStep;
+use crate::causes::linker::Thing;
 use crate::facts::{ClientFact, ResourceFact};
 use crate::findings::finding::{Finding, Root};
 use crate::findings::{Check, Severity};
@@ -15,7 +16,7 @@ use rmqtop_commands::shell::argv::quoted;
 use rmqtop_model::inventory::amqp_route::PROOF_QUEUE;
 use rmqtop_model::{
     Denial, DenialReason, HostEntry, LimitOwner, Model, Moment, NodeName, Ongoing, Rmqtop, Shown,
-    SourceKind, Subject, Thing, VhostName,
+    SourceKind, Subject, VhostName,
 };
 use rmqtop_runbooks::{Runbook, advice};
 use std::time::Duration;

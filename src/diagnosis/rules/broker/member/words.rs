@@ -16,6 +16,7 @@ use rmqtop_model::{
     NodeState, NodeView, Repair, Response, ServiceName, ServiceNames, Shown, SilentHosts,
     SourceFailure, StateRule, TlsFault, UnitState,
 };
+use rmqtop_runbooks::advice::repairs;
 use std::time::Duration;
 
 /// A start that takes longer than this is unusual.
@@ -53,6 +54,14 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
         .map(|change| change.at)
         .or_else(|| checks_failed_at(model, node, now));
     let finding = match &diagnosed {
+        // Its runbook only stops it, which is half of the repair.
+        Some((startup, diagnosis))
+            if diagnosis.repair == Repair::AlignCookie && node.state != NodeState::Down =>
+        {
+            finding
+                .diagnosed(*startup, diagnosis)
+                .step(repairs::of_start(*startup, diagnosis))
+        }
         Some((startup, diagnosis)) => finding.diagnosed(*startup, diagnosis),
         None => finding,
     };

@@ -77,7 +77,7 @@ pub(super) fn of_none_left(
     causes
 }
 
-/// `disabled` in haproxy.cfg looks like MAINT set by a person; only a person can set DRAIN.
+/// `disabled` in haproxy.cfg looks like MAINT set by a command; only a command can set DRAIN.
 fn taken_out(servers: &[ServerRow]) -> HaproxyFact {
     let mut all = servers.iter();
     if all.any(|server| server.status == ServerStatus::Maint) {

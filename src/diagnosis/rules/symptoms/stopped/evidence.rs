@@ -1,11 +1,12 @@
 //! What else was seen when traffic stopped: the channels that went idle, and what the brokers logged at that moment.
 //! Many clients give up after one error, so an entry need not repeat.
 
-use super::Episode;
+use super::Standstill;
 use crate::causes::cause::Cause;
 use crate::causes::cause::WithStep;
 use crate::causes::changed;
-use crate::causes::footprints::{self, SAMPLE_LAG};
+use crate::causes::linker::Thing;
+use crate::causes::present::{self, SAMPLE_LAG};
 use crate::facts::{ClientFact, QueueFact, RouteFact, SymptomFact};
 use crate::findings::Severity;
 use crate::findings::finding::Finding;
@@ -14,25 +15,31 @@ use crate::rules::flow::drain;
 use crate::rules::symptoms::{log_hints, repeats};
 use rmqtop_model::Subject;
 use rmqtop_model::{
-    CausalLink, ClientError, ErrorReason, Footprint, IdleChannel, Model, Moment, Ordered,
-    StoppedActivity, Thing,
+    ClientError, ErrorReason, IdleChannel, Model, Moment, Ordered, StoppedActivity,
 };
 use rmqtop_runbooks::{Runbook, advice};
 
 const QUOTED: usize = 2;
 
+/// Entries that began with the stop.
+struct OnsetError {
+    error: ClientError,
+    /// Whether it explains the stop, and does not merely coincide with it.
+    is_cause: bool,
+}
+
 pub(super) fn add(
     mut finding: Finding,
     model: &Model,
-    episode: &Episode<'_>,
+    standstill: &Standstill<'_>,
     now: Moment,
 ) -> Finding {
-    let channels = idle_channels(model, episode, now);
+    let channels = idle_channels(model, standstill, now);
     // Of several flows, some may have been those of clients that are gone.
-    if episode.is_one_flow() {
+    if standstill.is_one_flow() {
         finding = finding.touching(publishers(model, &channels));
     }
-    let errors = errors_at_onset(model, &finding, episode, now);
+    let errors = errors_at_onset(model, &finding, standstill, now);
     if let Some(cause) = fault(model, &finding, &channels, &errors, now) {
         finding.severity = Severity::Warning;
         finding.causes = vec![cause];
@@ -42,13 +49,13 @@ pub(super) fn add(
         finding.causes = vec![cause];
     }
     // A job that ends leaves no error in its virtual host. That proves no cause, though.
-    let vhosts = episode.vhosts();
+    let vhosts = standstill.vhosts();
     let is_in_vhost = |error: &ClientError| {
         error.vhost.is_some() && error.vhost.iter().eq(vhosts.iter().copied())
     };
     if errors
         .iter()
-        .any(|(error, _)| error.is_harmful && is_in_vhost(error))
+        .any(|OnsetError { error, .. }| error.is_harmful && is_in_vhost(error))
     {
         finding.severity = Severity::Warning;
     }
@@ -59,7 +66,7 @@ pub(super) fn add(
     let quoted = errors
         .into_iter()
         .take(QUOTED)
-        .map(|(error, _)| SymptomFact::LoggedAtOnset {
+        .map(|OnsetError { error, .. }| SymptomFact::LoggedAtOnset {
             error: Box::new(error),
         });
     finding.evidence(connected).evidence(quoted)
@@ -69,32 +76,27 @@ pub(super) fn add(
 fn errors_at_onset(
     model: &Model,
     finding: &Finding,
-    episode: &Episode<'_>,
+    standstill: &Standstill<'_>,
     now: Moment,
-) -> Vec<(ClientError, CausalLink)> {
-    let effect = footprints::of_effect(model, finding, now);
+) -> Vec<OnsetError> {
+    let effect = present::effect(model, finding, now);
     let is_one_queue = matches!(finding.subject, Subject::Queue { .. });
     let mut errors = Vec::new();
     for error in model.errors_beginning(
-        &(episode.seconds_ago.saturating_sub(10)..=episode.seconds_ago + SAMPLE_LAG),
+        &(standstill.seconds_ago.saturating_sub(10)..=standstill.seconds_ago + SAMPLE_LAG),
         now,
     ) {
-        let own = Footprint::around(error.first, 0, 0)
-            .touching(footprints::of_error(&error))
-            .touching([Thing::Path]);
-        let Some(link) = own.link_to(&effect) else {
-            continue;
-        };
-        let is_of_another_client =
-            is_one_queue && link == CausalLink::Coincides && error.user.is_some();
-        if !is_of_another_client
+        let own = present::logged_error(&error);
+        let is_cause = own.explains(&effect);
+        let is_of_another_client = is_one_queue && error.user.is_some();
+        if (is_cause || (own.coincides_with(&effect) && !is_of_another_client))
             && error.reason != ErrorReason::Probe
             && !repeats::is_refused_login(&error)
         {
-            errors.push((error, link));
+            errors.push(OnsetError { error, is_cause });
         }
     }
-    errors.order_by_key(|(error, _)| (error.vhost.is_none(), !error.is_harmful));
+    errors.order_by_key(|OnsetError { error, .. }| (error.vhost.is_none(), !error.is_harmful));
     errors
 }
 
@@ -103,7 +105,7 @@ fn fault(
     model: &Model,
     finding: &Finding,
     channels: &[&IdleChannel],
-    errors: &[(ClientError, CausalLink)],
+    errors: &[OnsetError],
     now: Moment,
 ) -> Option<Cause> {
     let is_of_consumers = finding.activity == Some(StoppedActivity::Consuming);
@@ -113,10 +115,10 @@ fn fault(
         .filter(|channel| channel.uncommitted > 0 || !is_of_consumers);
     let mut linked = errors
         .iter()
-        .filter(|(error, link)| error.latest.misses_peers() || *link > CausalLink::Coincides);
+        .filter(|found| found.is_cause || found.error.latest.misses_peers());
     let of_clients = waiting
         .find_map(|channel| of_channel(model, channel))
-        .or_else(|| linked.find_map(|(error, _)| of_error(model, error)));
+        .or_else(|| linked.find_map(|OnsetError { error, .. }| of_error(model, error)));
     if of_clients.is_some() {
         return of_clients;
     }
@@ -134,14 +136,19 @@ fn fault(
     )))
 }
 
-fn idle_channels<'m>(model: &'m Model, episode: &Episode<'_>, now: Moment) -> Vec<&'m IdleChannel> {
-    let vhosts = episode.vhosts();
+fn idle_channels<'m>(
+    model: &'m Model,
+    standstill: &Standstill<'_>,
+    now: Moment,
+) -> Vec<&'m IdleChannel> {
+    let vhosts = standstill.vhosts();
     let all = model
         .current_flow(now)
         .into_iter()
         .flat_map(|flow| &flow.idle_channels);
     all.filter(|channel| {
-        (vhosts.is_empty() || vhosts.contains(&channel.vhost)) && episode.includes(channel.seconds)
+        (vhosts.is_empty() || vhosts.contains(&channel.vhost))
+            && standstill.includes(channel.seconds)
     })
     .collect()
 }

@@ -1,9 +1,9 @@
 //! The next step of F2.
 
-use super::Episode;
+use super::Standstill;
 use rmqtop_model::{Model, Rmqtop, Stop, StoppedActivity};
 
-pub(super) fn step(model: &Model, stop: &Stop, episode: &Episode<'_>) -> String {
+pub(super) fn step(model: &Model, stop: &Stop, standstill: &Standstill<'_>) -> String {
     let list = |what| model.aim.quoted(Rmqtop::List(what));
     let has_listener = |protocol: &str| {
         let mut listeners = model.listeners.values().flatten();
@@ -41,7 +41,7 @@ pub(super) fn step(model: &Model, stop: &Stop, episode: &Episode<'_>) -> String 
         (StoppedActivity::Receiving, _) => {
             "compare what the publishers send with what the consumers are bound to"
         }
-        _ if episode.is_cut_off() => {
+        _ if standstill.is_cut_off() => {
             "see whether these clients still run, and whether they reach the cluster's \
              address and port; restart those that do not reconnect"
         }
