@@ -43,6 +43,7 @@ mod tests;
 mod usage;
 mod versions;
 mod vhost;
+pub(crate) mod vhost_totals;
 mod wire;
 
 pub(crate) use api::Api;

@@ -5,6 +5,7 @@ mod login;
 mod pending;
 mod reasons;
 mod secrets;
+mod surges;
 mod survey;
 mod suspicion;
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Owns the running pollers of a fleet: which of them are active, and the extra ones for the item
 //! whose details are on screen.
 
-use super::{Fleet, reasons, suspicion};
+use super::{Fleet, reasons, surges, suspicion};
 use crate::polling::beat::Beat;
 use crate::polling::poller::{Budget, Neighbours, PollControl};
 use crate::source::Source;
@@ -161,16 +161,32 @@ impl Fleet {
         watch
             .tasks
             .spawn(watch.end.clone().run_until_cancelled_owned(follow));
-        let fleet = Arc::clone(self);
-        let follow = suspicion::follow(fleet, seen, out.clone(), watch.end.clone());
+        let follow = suspicion::follow(Arc::clone(self), seen, out.clone(), watch.end.clone());
         watch.tasks.spawn(follow);
         watch.read_files_rarely();
+        watch.follow_surges();
         watch.tasks.close();
         watch
     }
 }
 
 impl Watch {
+    fn follow_surges(&self) {
+        let call = |kind: SourceKind| self.calls.iter().find(|call| call.id.kind == kind);
+        let (Some(queues), Some(flow)) = (call(SourceKind::Queues), call(SourceKind::Flow)) else {
+            return;
+        };
+        let list = queues.bell();
+        let follow = surges::follow(
+            Arc::clone(&self.fleet.api),
+            flow.pace.subscribe(),
+            move || list.notify_one(),
+            flow.urgent_bell(),
+        );
+        self.tasks
+            .spawn(self.end.clone().run_until_cancelled_owned(follow));
+    }
+
     /// Findings need the configuration files even while no pane shows them.
     fn read_files_rarely(&self) {
         let files = Neighbours(
