@@ -154,7 +154,7 @@ impl Rule {
             Self::D10 => "alarm",
             Self::D15 => "no figures",
             Self::D23 => "leaking",
-            Self::F1 => "unconsumed",
+            Self::F1 => "dead-letter",
             Self::F5 => "behind",
             Self::N2 => "drained",
             Self::N7 | Self::H5 => "near limit",

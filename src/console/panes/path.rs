@@ -325,8 +325,11 @@ fn vip(scene: &Scene<'_>, view: &VipView, spans: &mut Vec<Span<'static>>) {
     }
     // After a pause, the timeline lags for some seconds.
     let last = scene.app.changes.last_move(view.address);
-    if let Some(seen) =
-        last.filter(|seen| seen.to == view.holders && seen.to.len() == 1 && seen.caveat.is_empty())
+    if let Some(seen) = last
+        && let [holder] = seen.to
+        && seen.to == view.holders
+        && !seen.from.contains(holder)
+        && seen.caveat.is_empty()
     {
         let age = format::age(scene.at.since(seen.at));
         spans.push(scene.span(Role::Dim, format!("  moved here {age} ago")));

@@ -85,7 +85,8 @@ impl Roots<'_> {
 
     /// The reported state that this finding only shows.
     fn state_behind(&self, finding: &Finding) -> Option<Root> {
-        let (model, own) = (self.model, finding.as_root());
+        let model = self.model;
+        let own = finding.as_root();
         let about = model.node_of(&finding.subject);
         let by_partition = self.partition.clone().filter(|_| {
             finding.rule.has(Trait::ByPartition) && self.follows_partition(finding, about.as_ref())
@@ -142,7 +143,8 @@ impl Roots<'_> {
     /// fault of a single host is not a consequence, nor is a member's fault with evidence beyond its
     /// peers' reports. A source failure counts only if the broker itself is not answering.
     fn follows_partition(&self, finding: &Finding, about: Option<&NodeName>) -> bool {
-        let (model, torn) = (self.model, &self.torn);
+        let model = self.model;
+        let torn = &self.torn;
         match (finding.rule, about) {
             (Rule::N5 | Rule::Q1 | Rule::Q2, None) => {
                 model.members().iter().all(|node| torn.contains(node))

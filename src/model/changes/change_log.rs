@@ -202,7 +202,18 @@ impl ChangeLog {
 
 fn is_worth_keeping(kind: &ChangeKind) -> bool {
     let is_temporary = matches!(kind, ChangeKind::Object { place, .. } if place.is_temporary);
-    !is_temporary && !kind.is_first_sighting() && !matches!(kind, ChangeKind::Source { .. })
+    let is_first_known = matches!(
+        kind,
+        ChangeKind::Node {
+            from: Some(NodeState::Unknown),
+            ran: None,
+            ..
+        }
+    );
+    !is_temporary
+        && !is_first_known
+        && !kind.is_first_sighting()
+        && !matches!(kind, ChangeKind::Source { .. })
 }
 
 /// Whether applications make such changes all day.

@@ -164,7 +164,7 @@ impl HostLogs {
     /// Names a given log after the member that wrote it: the one in its file's name, or the only one that it never calls a peer.
     pub fn attribute(&mut self, members: &BTreeMap<String, Shown>) {
         let is_peer = |node: &str| {
-            self.records.iter().any(|record| matches!(LogEvent::recognise(record), Some(LogEvent::PeerDown(peer, _) | LogEvent::PeerUp(peer)) if peer == node))
+            self.records.iter().any(|record| matches!(LogEvent::recognise(record), Some(LogEvent::PeerDown(peer, _) | LogEvent::PeerUp(peer, _)) if peer == node))
         };
         let mut others = members
             .iter()

@@ -109,6 +109,7 @@ pub(super) fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
 pub(super) fn recent_changes(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
     const LISTED: usize = 2;
     const RECENT: Duration = Duration::from_mins(10);
+    const VAGUE: Duration = Duration::from_secs(15);
     let mut lines = Vec::new();
     for change in scene.app.model.changes.entries().rev() {
         if span::between(change.at, scene.at.wall) <= RECENT
@@ -122,8 +123,13 @@ pub(super) fn recent_changes(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
                 .to_datetime(change.at)
                 .strftime("%T")
                 .to_string();
+            let by = if change.unseen_for >= VAGUE {
+                "by "
+            } else {
+                ""
+            };
             lines.push(vec![
-                scene.span(Role::Dim, format!("    changed {time} ")),
+                scene.span(Role::Dim, format!("    changed {by}{time} ")),
                 scene.span_raw(Role::Text, change.kind.to_string()),
             ]);
         }

@@ -185,7 +185,7 @@ fn follow_peers(context: &Context<'_>, ledger: &mut Ledger, record: &Record, eve
                 ..Episode::from_record(IncidentKind::PeerLost, record, title)
             });
         }
-        LogEvent::PeerUp(node) => {
+        LogEvent::PeerUp(node, _) => {
             ledger.end(record, |open| {
                 open.kind == IncidentKind::PeerLost
                     && open.is_on(&member(node))
@@ -273,9 +273,7 @@ fn follow_divergence(
         });
         return;
     }
-    let restarted = if let LogEvent::PeerUp(node) = event
-        && record.text.raw().starts_with("rabbit on ")
-    {
+    let restarted = if let LogEvent::PeerUp(node, true) = event {
         context.host_of(node)
     } else if matches!(
         event,

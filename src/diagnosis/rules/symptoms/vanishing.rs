@@ -363,7 +363,9 @@ impl<'a> Loss<'a> {
             && !queue.was_consumed;
         let mut finding = Finding::new(Rule::F1, self.severity()?, queue.subject(), title);
         finding.is_loss = is_loss;
-        if !is_loss {
+        if is_loss {
+            finding = finding.evidence([self.destination()]);
+        } else {
             finding.impact.push(self.destination().to_string());
         }
         if let Some(read_at) = model.flow.seen_at().filter(|_| deficit.is_new) {
@@ -371,7 +373,7 @@ impl<'a> Loss<'a> {
         }
         Some(
             finding
-                .evidence([self.destination(), balance])
+                .evidence([balance])
                 .evidence(clients::whereabouts(model, queue.clients()))
                 .causes(self.lost_dead_lettering(model))
                 .causes(self.rerouting(model).map(NextStep::Manual))

@@ -469,6 +469,33 @@ fn cookie_is_blamed_only_if_a_running_peer_was_rejected() {
     );
 }
 
+#[test]
+fn a_starting_member_with_another_cookie_is_told_both_steps() {
+    let mut cluster = healthy();
+    cluster.app_stopped(2);
+    let line = "** Connection attempt from node 'rabbit@rabbit-node2' rejected. Invalid challenge reply. **";
+    life(
+        &mut cluster,
+        UnitState::Activating,
+        ServiceLife::default(),
+        line,
+    );
+    let findings = rmqtop_diagnosis::findings::all(&cluster.model, cluster.now);
+    let member = findings
+        .iter()
+        .find(|finding| finding.id() == "N1")
+        .unwrap();
+    let offered = member.next_step().unwrap().runbooks().iter();
+    let offered: Vec<_> = offered.map(|suggestion| suggestion.runbook).collect();
+    assert_eq!(
+        offered,
+        [
+            rmqtop_runbooks::Runbook::StopNode,
+            rmqtop_runbooks::Runbook::CookieAlign
+        ]
+    );
+}
+
 /// It was cut off, removed from the cluster, and sees no peers. Its view of the others does not
 /// count as a disagreement (seen on 3.10.8).
 #[test]

@@ -85,3 +85,16 @@ fn an_application_has_left_once_two_lists_lack_it(
     }
     assert_eq!(logged, expected);
 }
+
+#[test]
+fn the_first_answer_of_a_member_is_no_change() {
+    let known = healthy();
+    let mut model = rmqtop_model::Model::new(known.model.inventory.clone());
+    model.follow_changes(known.now);
+    let mut learnt = known.model.clone();
+    learnt.changes = model.changes.clone();
+    let is_of_member =
+        |change: &rmqtop_model::Change| matches!(change.kind, ChangeKind::Node { .. });
+    assert!(learnt.follow_changes(known.now).iter().any(is_of_member));
+    assert!(!learnt.changes.entries().any(is_of_member));
+}

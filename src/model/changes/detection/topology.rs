@@ -57,6 +57,14 @@ impl LastTopology {
             && let Some((catalog, gap)) = self.catalog_list.advance(&model.catalog, look.now)
         {
             let new = catalogued(catalog, queues);
+            for ((kind, _), (value, place)) in self.catalog.iter_mut().flatten() {
+                if *kind == ObjectKind::Binding
+                    && let (Some(vhost), Some(queue)) = (&place.vhost, &place.queue)
+                    && !is_lasting(queues, vhost, queue)
+                {
+                    "its queue was deleted".clone_into(value);
+                }
+            }
             note_differences(look, self.catalog.as_ref(), &new, gap);
             self.catalog = Some(new);
         }

@@ -36,7 +36,8 @@ pub enum LogEvent<'a> {
     Reloaded(Program),
     /// With whether the node was silent, rather than closing its connection.
     PeerDown(&'a str, bool),
-    PeerUp(&'a str),
+    /// With whether RabbitMQ has started there, rather than only its Erlang VM being in reach.
+    PeerUp(&'a str, bool),
     /// The members have diverged, or one acts on a partition.
     PartitionHandling,
     /// Mnesia has met this node again after a partition, and stays split from it.
@@ -171,7 +172,7 @@ impl<'a> LogEvent<'a> {
             let (node, state) = rest.split_once(' ')?;
             let node = node.trim_matches('\'');
             return if state == "up" {
-                Some(Self::PeerUp(node))
+                Some(Self::PeerUp(node, text.starts_with("rabbit on ")))
             } else {
                 state
                     .starts_with("down")

@@ -66,7 +66,8 @@ impl Trails {
     }
 }
 
-/// Watches for as long as `pace` has a sender. `list` and `sample` end the pauses of those sources.
+/// Watches for as long as `pace` has a sender. `list` ends the pauses of the list of queues and of the logs, `sample` that of
+/// the samples.
 pub(super) async fn follow(
     api: Arc<Api>,
     mut pace: watch::Receiver<Pace>,

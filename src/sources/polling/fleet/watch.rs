@@ -172,15 +172,23 @@ impl Fleet {
 
 impl Watch {
     fn follow_surges(&self) {
-        let call = |kind: SourceKind| self.calls.iter().find(|call| call.id.kind == kind);
-        let (Some(queues), Some(flow)) = (call(SourceKind::Queues), call(SourceKind::Flow)) else {
+        let Some(flow) = self
+            .calls
+            .iter()
+            .find(|call| call.id.kind == SourceKind::Flow)
+        else {
             return;
         };
-        let list = queues.bell();
+        // The brokers' logs often say why a consumer has stopped.
+        let first = self
+            .calls
+            .iter()
+            .filter(|call| matches!(call.id.kind, SourceKind::Queues | SourceKind::Admission));
+        let first = Neighbours(first.map(|call| Arc::clone(&call.reason)).collect());
         let follow = surges::follow(
             Arc::clone(&self.fleet.api),
             flow.pace.subscribe(),
-            move || list.notify_one(),
+            move || first.wake(),
             flow.urgent_bell(),
         );
         self.tasks
