@@ -37,6 +37,8 @@ const TOKEN_AGE: Duration = Duration::from_mins(4);
 /// The minimum age of a rejected token for an immediate refresh, unless it has worked: if a fresh token is rejected,
 /// the next one would be too.
 const TOKEN_IN_USE: Duration = Duration::from_secs(10);
+/// Connections that were used together time out together, so a repeat may meet the next one that is being closed.
+const REPEATS_AFTER_HANG_UP: usize = 4;
 
 /// Limits of one request.
 #[derive(Debug, Clone, Copy)]
@@ -424,14 +426,18 @@ impl HttpClient {
     }
 }
 
-/// Sends the request, retrying once if the server had closed an idle keep-alive connection, which
-/// does not indicate a fault.
+/// Sends the request, and repeats it if the server had just closed an idle connection, which is no fault.
 async fn send(request: reqwest::RequestBuilder) -> Result<reqwest::Response, reqwest::Error> {
-    let again = request.try_clone();
-    match (trace::send(request).await, again) {
-        (Err(error), Some(again)) if was_hung_up(&error) => trace::send(again).await,
-        (outcome, _) => outcome,
+    for _ in 0..REPEATS_AFTER_HANG_UP {
+        let Some(copy) = request.try_clone() else {
+            break;
+        };
+        match trace::send(copy).await {
+            Err(error) if was_hung_up(&error) => {}
+            outcome => return outcome,
+        }
     }
+    trace::send(request).await
 }
 
 fn was_hung_up(error: &reqwest::Error) -> bool {

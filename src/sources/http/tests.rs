@@ -112,3 +112,25 @@ async fn old_token_is_renewed_but_kept_if_renewal_fails() {
     assert_eq!(seen(&server).await, ["two"]);
     assert!(!format!("{client:?}").contains("two"));
 }
+
+#[tokio::test]
+async fn a_request_outlasts_several_connections_that_are_being_closed() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    tokio::spawn(async move {
+        for number in 0.. {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+            if number >= 3 {
+                let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
+                stream.write_all(answer).await.unwrap();
+            }
+        }
+    });
+    let file = NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), "first\n").unwrap();
+    let mut client = client(&file);
+    client.whoami = None;
+    assert!(client.get(&url).await.unwrap().status.is_success());
+}
