@@ -287,6 +287,11 @@ impl Change {
                 "No plan has a password or its hash. By hand, on a member, and with set_user_tags for new tags:",
             );
         }
+        if matches!(self, Self::Api { call, .. } if call.request().link_login.is_some()) {
+            return Some(
+                "No plan has a password. By hand, write each one into its URI: amqp://USER:PASSWORD@HOST",
+            );
+        }
         if matches!(self, Self::MakeUser { .. }) {
             return Some(
                 "rmqtop gives it the password of your configuration on standard input. By hand: \

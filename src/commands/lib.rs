@@ -12,7 +12,7 @@ pub mod read;
 mod remains;
 pub mod shell;
 
-pub use broker::api::{ApiAddress, ApiCall, Disrupts, Method, Password, Request, Right};
+pub use broker::api::{ApiAddress, ApiCall, Disrupts, LinkLogin, Method, Password, Request, Right};
 pub use broker::clients::{CountPublishers, ListSessions, SampleProcesses};
 pub use broker::cookie::{CookieVerb, PublicKey, Salt, Sealed};
 pub use broker::ctl::{CtlVerb, Forgotten, Growth, QueuesVerb, UpgradeVerb};
@@ -33,7 +33,8 @@ pub use messages::live::{Content, Copies, Feed, Publication, StreamStart, Tap};
 pub use messages::migration::{Attempt, MessageCount, Migration};
 pub use messages::scan::{ExportFile, Holding, MessageImport, MessageScan, NewQueue, Outlet};
 pub use messages::{
-    AmqpAddress, CheckedDelete, Destination, MessageCall, MessageLook, MessageMove, Taking,
+    AmqpAddress, CheckedDelete, Destination, DistantQueue, MessageCall, MessageLook, MessageMove,
+    OtherCluster, Taking,
 };
 pub use permit::{Confirmation, Denied, Execute, Need, Permit, Terms};
 pub use read::Read;

@@ -8,7 +8,7 @@ pub mod scan;
 use crate::shell::argv::Argv;
 use live::{Publication, Tap};
 use migration::Migration;
-use rmqtop_model::{DeleteCondition, MessageDigest, QueueName, Shown, Start, VhostName};
+use rmqtop_model::{DeleteCondition, HostName, MessageDigest, QueueName, Shown, Start, VhostName};
 use scan::{MessageImport, MessageScan, NewQueue};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -140,7 +140,7 @@ pub fn replayed(moved: u64, returned: u64) -> String {
 impl MessageMove {
     /// Whether each message names its own destination. A scan that publishes nothing looks the same.
     pub fn is_replay(&self) -> bool {
-        !matches!(self.to, Destination::Queue(_))
+        self.to.queue().is_none()
     }
 
     /// The option that stands for `keeps_keys`.
@@ -179,6 +179,61 @@ pub enum Destination {
     Exchange,
     /// Each dead letter to the queue in which it first died, and to no other one.
     OwnQueue,
+    /// To a queue of another virtual host or cluster, over a connection of its own.
+    Elsewhere(Box<DistantQueue>),
+}
+
+/// A queue that the connection to the source does not reach.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct DistantQueue {
+    pub vhost: VhostName,
+    pub queue: QueueName,
+    pub at: AmqpAddress,
+}
+
+impl Destination {
+    /// The one queue that gets all messages, wherever it is.
+    pub fn queue(&self) -> Option<&QueueName> {
+        match self {
+            Self::Queue(queue) => Some(queue),
+            Self::Elsewhere(distant) => Some(&distant.queue),
+            Self::Exchange | Self::OwnQueue => None,
+        }
+    }
+
+    pub fn elsewhere(&self) -> Option<&DistantQueue> {
+        if let Self::Elsewhere(distant) = self {
+            Some(distant)
+        } else {
+            None
+        }
+    }
+
+    /// The other cluster that gets the messages.
+    pub fn cluster(&self) -> Option<&str> {
+        Some(&self.elsewhere()?.at.other_cluster.as_ref()?.name)
+    }
+
+    /// The runbook that sends messages there, with its options.
+    fn command(&self) -> (&'static str, Vec<&str>) {
+        match self {
+            Self::Queue(queue) => ("queue-move", vec!["--to", queue.0.raw()]),
+            Self::Exchange => ("queue-replay", vec!["--into", "exchange"]),
+            Self::OwnQueue => ("queue-replay", vec!["--into", "queue"]),
+            Self::Elsewhere(distant) => {
+                let mut options = vec![
+                    "--to",
+                    distant.queue.0.raw(),
+                    "--to-vhost",
+                    distant.vhost.0.raw(),
+                ];
+                if let Some(cluster) = self.cluster() {
+                    options.extend(["--to-cluster", cluster]);
+                }
+                ("queue-move", options)
+            }
+        }
+    }
 }
 
 /// A request to inspect messages.
@@ -209,6 +264,16 @@ pub struct AmqpAddress {
     /// Whether to use TLS; defaults to false for older journals.
     #[serde(default)]
     pub with_tls: bool,
+    /// Set unless the broker belongs to the cluster of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_cluster: Option<OtherCluster>,
+}
+
+/// Another cluster of the configuration, and its host whose login and management API go with an address.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct OtherCluster {
+    pub name: String,
+    pub host: HostName,
 }
 
 impl fmt::Display for AmqpAddress {
@@ -275,11 +340,8 @@ impl MessageCall {
             Self::Publish(call) => return call.argv(),
             Self::Tap(call) => return call.argv(),
             Self::Move(call) => {
-                let (runbook, to) = match &call.to {
-                    Destination::Queue(to) => ("queue-move", option("to", &to.0.raw())),
-                    Destination::Exchange => ("queue-replay", option("into", &"exchange")),
-                    Destination::OwnQueue => ("queue-replay", option("into", &"queue")),
-                };
+                let (runbook, to) = call.to.command();
+                let to = to.into_iter().map(str::to_owned).collect();
                 let only = call.only.iter().map(ToString::to_string);
                 let which = if call.only.is_empty() {
                     option("limit", &call.count)

@@ -4,12 +4,14 @@
 pub mod file;
 pub(crate) mod secret;
 
+use rmqtop_model::Shown;
 use rmqtop_model::{
     AccessRule, ApiEntry, ConfirmRule, HostName, IntoTree, Inventory, MayProbe, Restrictions,
 };
 use secret::SecretSource;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// The whole configuration.
 #[derive(Debug, Clone, Default)]
@@ -57,6 +59,43 @@ pub struct Cluster {
     pub amqp: Amqp,
     /// The source of the VRRP password, if one is configured.
     pub vrrp_password: Option<SecretSource>,
+    /// The clusters to which a run on this one may send messages.
+    pub others: OtherClusters,
+}
+
+/// The clusters of the configuration, by name.
+#[derive(Debug, Clone, Default)]
+pub struct OtherClusters(Arc<BTreeMap<String, Cluster>>);
+
+/// Why a cluster gets no messages.
+#[derive(Debug, thiserror::Error)]
+pub enum NoTarget {
+    #[error("your configuration has no cluster {0}; `rmqtop init URL` adds one")]
+    Unknown(Shown),
+    #[error("your configuration marks the cluster {0} as read_only")]
+    ReadOnly(String),
+    #[error("the cluster {0} has a probe and no api_changes, so it counts as read_only")]
+    Probed(String),
+}
+
+impl OtherClusters {
+    pub fn new(config: &Config) -> Self {
+        Self(Arc::new(config.clusters.clone()))
+    }
+
+    /// The cluster of this name, if the configuration lets rmqtop change it.
+    pub fn target(&self, name: &str) -> Result<&Cluster, NoTarget> {
+        let Some(cluster) = self.0.get(name) else {
+            return Err(NoTarget::Unknown(Shown::new(name)));
+        };
+        if cluster.access == AccessRule::ReadOnly {
+            Err(NoTarget::ReadOnly(cluster.name.clone()))
+        } else if cluster.restrictions().needs_host_lock {
+            Err(NoTarget::Probed(cluster.name.clone()))
+        } else {
+            Ok(cluster)
+        }
+    }
 }
 
 impl Cluster {

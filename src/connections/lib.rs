@@ -22,7 +22,9 @@ pub use amqp::url::OtherBroker;
 pub use backoff::Backoff;
 pub use config::file::ConfigError;
 pub use config::secret::{SecretSource, Typed};
-pub use config::{Amqp, Canary, Cluster, Config, Login, Management, Page, Scheme};
+pub use config::{
+    Amqp, Canary, Cluster, Config, Login, Management, NoTarget, OtherClusters, Page, Scheme,
+};
 pub use http::identity::Identity;
 pub use http::{HttpFault, Trust};
 pub use knock::amqp::{HandshakeFailure, KnockLogin, Talk};

@@ -42,7 +42,7 @@ use outcome::{CommandOutcome, Leftover, Output, RemoteError};
 use rmqtop_commands::{
     ApiAddress, Argv, Change, HostLock, HostProbe, JournalPart, Permit, Read, Rights, UnitName,
 };
-use rmqtop_forecast::Topology;
+use rmqtop_forecast::{Queue, Topology};
 use rmqtop_model::{Access, HostEntry, HostName, IntoTree, QueueName};
 use secrecy::SecretString;
 use std::collections::BTreeMap;
@@ -67,6 +67,8 @@ pub type Printed = watch::Sender<String>;
 pub struct MoveWatch {
     /// Their settings and routes, read again while the move runs.
     pub topology: watch::Receiver<Arc<Topology>>,
+    /// The source queue, if it is not among them.
+    pub source: Option<Arc<Queue>>,
     /// The queues in which the operator has accepted a loss.
     pub accepted: Vec<QueueName>,
     pub coverage: Coverage,
@@ -77,6 +79,7 @@ impl MoveWatch {
     pub(crate) fn blind() -> Self {
         Self {
             topology: watch::channel(Arc::default()).1,
+            source: None,
             accepted: Vec::new(),
             coverage: Coverage::default(),
         }
@@ -268,6 +271,11 @@ fn managed(
         }
     }
     links
+}
+
+/// How the ports of a host are reached, for a cluster that has no links yet.
+pub(crate) fn way_to(cluster: &Cluster, host: &HostName) -> Way {
+    Way::to(host, cluster, &observers(&command_links(cluster)))
 }
 
 /// The links that carry commands.

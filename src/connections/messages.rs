@@ -20,7 +20,7 @@ mod single_publish;
 mod source;
 mod tap;
 
-use crate::amqp::connection::{self, AmqpLogin};
+use crate::amqp::connection::{self, AmqpLogin, ConnectError};
 use crate::amqp::short_strings::StandIns;
 use crate::http::identity::Identity;
 use crate::http::management::ApiWriter;
@@ -29,10 +29,10 @@ use crate::link::{MoveWatch, Printed};
 use lapin::options::QueueDeclareOptions;
 use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::types::{FieldTable, ShortString};
-use lapin::{Channel, ErrorKind, Queue};
+use lapin::{Channel, Connection, ErrorKind, Queue};
 use operations::{Open, Operation};
-use rmqtop_commands::{AmqpAddress, MessageCall, Permit};
-use rmqtop_model::{FailureKind, Shown};
+use rmqtop_commands::{AmqpAddress, DistantQueue, MessageCall, Permit};
+use rmqtop_model::{FailureKind, Shown, VhostName};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::error::Elapsed;
@@ -75,27 +75,27 @@ impl Courier {
         (printed, watch): (&Printed, MoveWatch),
     ) -> CommandOutcome {
         let stand_ins = Arc::new(StandIns::default());
-        let fault = |kind, words: &str| RemoteError {
-            destination: Shown::new(&at.to_string()),
-            kind,
-            message: Shown::new(words),
+        let opened = self.open(permit, (call.vhost(), at), &stand_ins, &watch);
+        let connection = match Box::pin(opened).await {
+            Ok(connection) => connection,
+            Err(error) => return CommandOutcome::NotSent(error),
         };
-        let connection = match self
-            .connect(permit, (call.vhost(), "rmqtop"), at, &stand_ins)
-            .await
-        {
-            Ok((connection, identity)) => {
-                if identity == Identity::Unknown {
-                    watch.coverage.believe(at.to_string());
+        let distant = call.taken().and_then(|taken| taken.to.elsewhere());
+        let mut outbound = None;
+        if let Some(DistantQueue { vhost, at, .. }) = distant {
+            match Box::pin(self.open(permit, (vhost, at), &stand_ins, &watch)).await {
+                Ok(second) => outbound = Some(second),
+                Err(error) => {
+                    close(&connection).await;
+                    return CommandOutcome::NotSent(error);
                 }
-                connection
             }
-            Err(error) => return CommandOutcome::NotSent(fault(error.kind(), &error.to_string())),
-        };
+        }
         let mut operation = Operation {
             connection: &connection,
+            outbound: outbound.as_ref().unwrap_or(&connection),
             api: (&self.api, permit),
-            user: &at.user,
+            user: &distant.map_or(at, |distant| &distant.at).user,
             stand_ins: &stand_ins,
             printed,
             limit,
@@ -107,13 +107,51 @@ impl Courier {
         };
         let on_their_way = operation.cost(call);
         // Closing the connection requeues all unacknowledged messages.
-        let _closed = timeout(CLOSE, connection.close(200, "done".into())).await;
+        close(&connection).await;
+        if let Some(outbound) = &outbound {
+            close(outbound).await;
+        }
         done.unwrap_or_else(|early| match early {
             Ended::Refused(reason) => ended(1, printed, &reason),
             Ended::Lost(reason) => {
-                CommandOutcome::Lost(fault(FailureKind::Lost, &(reason + &on_their_way)))
+                CommandOutcome::Lost(fault(at, FailureKind::Lost, &(reason + &on_their_way)))
             }
         })
+    }
+
+    /// Connects with the login of the cluster to which `at` belongs.
+    async fn open(
+        &self,
+        permit: &Permit,
+        (vhost, at): (&VhostName, &AmqpAddress),
+        stand_ins: &Arc<StandIns>,
+        watch: &MoveWatch,
+    ) -> Result<Connection, RemoteError> {
+        let failed = |error: ConnectError| fault(at, error.kind(), &error.to_string());
+        let other = at.other_cluster.as_ref().map(|other| self.of_other(other));
+        let other = other.transpose().map_err(failed)?;
+        let connecting =
+            other
+                .as_ref()
+                .unwrap_or(self)
+                .connect(permit, (vhost, "rmqtop"), at, stand_ins);
+        let (connection, identity) = connecting.await.map_err(failed)?;
+        if identity == Identity::Unknown {
+            watch.coverage.believe(at.to_string());
+        }
+        Ok(connection)
+    }
+}
+
+async fn close(connection: &Connection) {
+    let _closed = timeout(CLOSE, connection.close(200, "done".into())).await;
+}
+
+fn fault(at: &AmqpAddress, kind: FailureKind, words: &str) -> RemoteError {
+    RemoteError {
+        destination: Shown::new(&at.to_string()),
+        kind,
+        message: Shown::new(words),
     }
 }
 

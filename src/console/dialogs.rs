@@ -34,6 +34,7 @@ use palette::{Palette, PaletteEntry};
 use procedure::ProcedureDialog;
 use rmqtop_commands::Confirmation;
 use rmqtop_model::{Moment, RunId, Subject};
+use rmqtop_runbooks::Runbook;
 use rmqtop_runbooks::{Action, Consent, Plan, Refusal, RunbookSpec};
 
 /// A dialog above the pane.
@@ -187,6 +188,11 @@ impl App {
                 let picked = menu.key(press, self.keymap.in_modal(press.chord), choices);
                 return self.taken(top, &picked, now);
             }
+            Modal::Form(form) if form.opens_editor(press) => {
+                let body = form.body();
+                self.modals.push(top);
+                return vec![Effect::EditBody(body)];
+            }
             Modal::Form(form) => {
                 let filled = form.key(press, moving(&self.keymap, press));
                 form.look(&self.model, self.shown_at(now));
@@ -275,6 +281,11 @@ impl App {
                 Vec::new()
             }
             PaletteEntry::Command(spec) => self.command(spec.command, now),
+            PaletteEntry::Scope(vhost) => {
+                self.switch_scope(vhost, now);
+                Vec::new()
+            }
+            PaletteEntry::CommandLine(spec, words) => self.plan_command_line(spec, &words, now),
             PaletteEntry::Cluster(name) => self.leave(Leaving::To(name), now),
             PaletteEntry::Scenario(scenario) => self.leave(Leaving::To(scenario.name), now),
             PaletteEntry::Procedure(entry) => self.open_procedure(&entry.name, now),
@@ -430,6 +441,13 @@ impl App {
                 Modal::Form(_) | Modal::Actions(_) | Modal::Detail(Subject::Finding { .. }, ..)
             )
         };
+        // A test message is rarely the only one.
+        let sent = self.modals.iter().find_map(|modal| {
+            let Modal::Form(form) = modal else {
+                return None;
+            };
+            (form.spec == Runbook::Publish.spec()).then(|| Form::clone(form))
+        });
         self.modals.retain(|modal| !is_way(modal));
         // A removal waits while its matches are shown.
         if let Some(Modal::Confirm(removal)) =
@@ -438,6 +456,7 @@ impl App {
             self.aside = Some(removal.plan.action);
         }
         self.drafts.remove(plan.action.runbook());
+        self.drafts.extend(sent.map(|form| (form.spec.name, form)));
         vec![Effect::Execute {
             plan: Box::new(plan),
             confirmation,

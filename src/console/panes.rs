@@ -1,6 +1,7 @@
 //! The table of panes, and what they share. Each describes itself in a file of its own: its key and title, its lists
 //! with their columns, what `enter` shows for a row, and how it is drawn.
 
+pub(crate) mod access;
 mod applications;
 pub(crate) mod channels;
 mod connections;
@@ -8,6 +9,7 @@ mod exchange;
 mod findings;
 mod haproxy;
 mod hosts;
+pub(crate) mod links;
 mod logs;
 mod messages;
 pub(crate) mod nodes;
@@ -19,6 +21,7 @@ pub mod queues;
 mod readers;
 mod resources;
 mod runs;
+pub(crate) mod tabs;
 mod timeline;
 mod usage;
 mod vip;
@@ -40,7 +43,7 @@ use resources::Of;
 use rmqtop_model::text::format;
 use rmqtop_model::text::words::and;
 use rmqtop_model::{
-    Freshness, Gap, Model, Moment, NodeName, Page as Rows, Reading, SourceKind, Subject,
+    Freshness, Gap, Model, Moment, NodeName, Page as Rows, Reading, Resource, SourceKind, Subject,
 };
 use std::time::Duration;
 
@@ -55,7 +58,7 @@ pub struct PaneSpec {
     pub detail: fn(&mut Page<'_>, &Subject),
 }
 
-/// Every pane, in the order of the tabs; a session begins at the first. Append new ones.
+/// Every pane, in the order of the help and the wall screen; a session begins at the first. `tabs` groups them.
 pub(crate) static ALL_PANES: &[&PaneSpec] = &[
     &overview::PANE,
     &nodes::PANE,
@@ -70,24 +73,26 @@ pub(crate) static ALL_PANES: &[&PaneSpec] = &[
     &channels::PANE,
     &logs::PANE,
     &messages::PANE,
-    &Of::<0>::PANE,
-    &Of::<1>::PANE,
-    &Of::<2>::PANE,
-    &Of::<3>::PANE,
-    &Of::<4>::PANE,
-    &Of::<5>::PANE,
-    &Of::<6>::PANE,
-    &Of::<7>::PANE,
-    &Of::<8>::PANE,
-    &Of::<9>::PANE,
-    &Of::<10>::PANE,
-    &Of::<11>::PANE,
-    &Of::<12>::PANE,
+    &Of::<{ Resource::Exchanges as usize }>::PANE,
+    &Of::<{ Resource::Bindings as usize }>::PANE,
+    &Of::<{ Resource::Consumers as usize }>::PANE,
+    &Of::<{ Resource::Flags as usize }>::PANE,
+    &Of::<{ Resource::Deprecated as usize }>::PANE,
+    &Of::<{ Resource::Streams as usize }>::PANE,
     &applications::PANE,
     &publishers::PANE,
     &readers::PANE,
     &usage::PANE,
+    &links::PANE,
+    &access::USERS,
+    &access::VHOSTS,
 ];
+
+/// What `rmqtop list` prints under this name. It has a plain table for each resource, also where the console has none.
+pub fn printable(name: &str) -> Option<&'static Pane> {
+    let all = resources::TABLES.iter().chain(ALL_PANES.iter().copied());
+    all.map(|spec| &spec.pane).find(|pane| pane.name() == name)
+}
 
 /// The panes as the screen state sees them.
 pub fn panes() -> Panes {
@@ -136,15 +141,23 @@ fn titled<L: Listing>(
     scene: &Scene<'_>,
     notes: Vec<Span<'static>>,
 ) -> Rect {
+    titled_as::<L>(buf, area, scene, scene.app.pane().title, notes)
+}
+
+/// The same for a list with a title of its own.
+fn titled_as<L: Listing>(
+    buf: &mut Buffer,
+    area: Rect,
+    scene: &Scene<'_>,
+    words: &str,
+    notes: Vec<Span<'static>>,
+) -> Rect {
     let state = scene.app.state_of(L::ID);
-    let mut title = vec![paint::title(
-        scene,
-        scene.app.pane().title,
-        table::focus::<L>(scene),
-    )];
+    let mut title = vec![paint::title(scene, words, table::focus::<L>(scene))];
     if L::loaded(scene.app) == Loaded::Rows {
         let (shown, choice) = (state.index().len(), &state.choice);
-        let is_cut = !choice.filter.is_empty() || choice.faults == Faults::Only;
+        let is_cut =
+            scene.app.scope.is_some() || !choice.filter.is_empty() || choice.faults == Faults::Only;
         let all = is_cut.then(|| L::rows(scene.app, scene.at).len());
         let all = all.filter(|all| *all != shown);
         let of_all = all.map_or_else(String::new, |all| format!(" of {all}"));
@@ -244,7 +257,7 @@ fn draw_listed<L: Listing, T>(
                 format!("which {things} match is not known until they are counted")
             }
             _ if !is_empty => {
-                let none = table::none_left(things, &scene.app.state_of(L::ID).choice);
+                let none = none_left::<L>(scene, things);
                 let is_old = page.age(scene.at).is_some_and(|age| age.as_secs() > 15);
                 if is_old {
                     none + &scene.app.with_keys("; <poll> looks for new ones")
@@ -259,6 +272,17 @@ fn draw_listed<L: Listing, T>(
         (Role::Dim, words)
     });
     say(buf, body, scene, role, &words);
+}
+
+/// Why no row of a list that has some is shown.
+fn none_left<L: Listing>(scene: &Scene<'_>, things: &str) -> String {
+    let choice = &scene.app.state_of(L::ID).choice;
+    let is_cut = !choice.filter.is_empty() || choice.faults == Faults::Only;
+    match scene.app.scope.as_ref().filter(|_| !L::IGNORES_SCOPE) {
+        Some(scope) if is_cut => format!("in vhost {scope}, {}", table::none_left(things, choice)),
+        Some(scope) => format!("no {things} in vhost {scope}; :all shows all virtual hosts"),
+        None => table::none_left(things, choice),
+    }
 }
 
 /// Writes a sentence where the rows of a list would be.
@@ -311,13 +335,9 @@ fn draw_gathered<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, ga
     match unanswered::<L>(scene) {
         Some((role, words)) => say(buf, body, scene, role, &words),
         None if !has_rows => say(buf, body, scene, Role::Dim, &format!("no {}", L::ID)),
-        None if state.index().is_empty() => say(
-            buf,
-            body,
-            scene,
-            Role::Dim,
-            &table::none_left(L::ID, &state.choice),
-        ),
+        None if state.index().is_empty() => {
+            say(buf, body, scene, Role::Dim, &none_left::<L>(scene, L::ID));
+        }
         None => table::draw::<L>(buf, body, scene),
     }
 }

@@ -3,8 +3,8 @@
 //!
 //! ```text
 //!  prod  my_rabbitmq_cluster  RabbitMQ 3.10.8 · mnesia   nodes 3/3  LBs 2/2  VIP ok      14:02:31   header
-//!  1 Overview  2 Nodes  6 HAProxy  7 VIP                                                           tabs
-//!  ─────────────────────────────────────────────────────────────────────────────────────────────
+//!  1 Overview  2 Cluster  3 Queues  4 Clients  5 Routing  @ Access  9 History                      tabs
+//!  2 Nodes  6 HAProxy  7 VIP  8 Hosts  Logs ────────────────────────────────────────────────────   its panes
 //!  pane                                                                                            pane/*
 //!     ┌ what lies above it ┐                                                                       modal/*
 //!  : command  / filter  ? help                                                                     footer
@@ -14,6 +14,7 @@ mod footer;
 pub(crate) mod header;
 pub mod picture;
 pub(crate) mod scene;
+pub(crate) mod tab_bar;
 
 use crate::dialogs::{run, view};
 use crate::panes;

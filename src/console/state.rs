@@ -13,6 +13,7 @@ pub(crate) mod notice;
 pub(crate) mod past;
 pub(crate) mod policies;
 pub(crate) mod preview;
+mod scope;
 mod setup;
 pub(crate) mod timeline;
 pub mod views;
@@ -49,6 +50,7 @@ use policies::Basis;
 use preview::Counts;
 use rmqtop_diagnosis::{Criticals, Edge, Finding, Seen, findings};
 use rmqtop_forecast::{KeptKeys, PolicyUse};
+use rmqtop_model::VhostName;
 use rmqtop_model::{Inventory, Looked, Mode, Model, Moment, Observation, SourceKind};
 use rmqtop_runbooks::Action;
 use rmqtop_runbooks::record::learn_runs;
@@ -102,6 +104,8 @@ pub struct App {
     pub(crate) procedures: Procedures,
     /// Every run on this machine.
     pub runs: Runs,
+    /// The virtual host to which lists, charts and forms are confined.
+    pub scope: Option<VhostName>,
     /// When the screen was paused.
     pub frozen: Option<Moment>,
     uses_basis: Basis,
@@ -197,6 +201,7 @@ impl App {
             refreshing: Refreshing::default(),
             procedures: Procedures::default(),
             runs: Runs::default(),
+            scope: None,
             frozen: None,
             lists: BTreeMap::new(),
             asked: Polled::default(),
@@ -232,6 +237,7 @@ impl App {
             last_activity: None,
             last_input: None,
         };
+        app.model.other_clusters.clone_from(&app.setup.others);
         app.begin_with(views);
         app
     }
@@ -333,6 +339,7 @@ impl App {
             }
             Msg::History(chronicle) => self.learn_history(chronicle, now),
             Msg::Sampled(sampled) => self.learn_samples(sampled, now),
+            Msg::BodyEdited(edited) => self.body_edited(edited, now),
             Msg::Continued => self.resumed = Some(now),
             Msg::Ticked => {
                 self.evaluate_findings(now);

@@ -1,6 +1,7 @@
 //! Owns the interactive console: terminal, input, and the loop between the state and a `Backend`,
 //! which does everything outside this process. Knows neither SSH nor HTTP. Prints nothing.
 
+mod editor;
 pub mod fleet;
 pub mod input;
 pub(crate) mod modes;
@@ -16,6 +17,7 @@ use futures_util::stream::{self, BoxStream};
 use modes::{Guard, Screen};
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
+use rmqtop_model::VhostName;
 use rmqtop_model::{Model, Observation, Shown, Subject};
 use runtime::{Runtime, Signals};
 use tokio::sync::mpsc;
@@ -48,6 +50,8 @@ impl std::fmt::Debug for Session {
 pub struct Opening {
     /// The thing whose details are open.
     pub landing: Option<Subject>,
+    /// The virtual host to which it is confined.
+    pub scope: Option<VhostName>,
     /// What the demo can play.
     pub scenarios: Vec<DemoScenario>,
 }
@@ -56,6 +60,9 @@ pub struct Opening {
 pub trait Backend: Send {
     /// Carries out an effect without blocking. `app` is what the console shows at that moment.
     fn perform(&mut self, effect: Effect, app: &App) -> Reply;
+
+    /// A shell for the operator's editor, which inherits no password.
+    fn editor_shell(&self) -> std::process::Command;
 }
 
 /// The messages that answer an effect.
@@ -94,6 +101,7 @@ pub async fn run(session: Session) -> anyhow::Result<Leaving> {
     );
     app.model = session.model;
     app.scenarios = session.opening.scenarios;
+    app.confine(session.opening.scope);
     if let Some(thing) = session.opening.landing {
         app.land_on(thing);
     }
@@ -103,7 +111,7 @@ pub async fn run(session: Session) -> anyhow::Result<Leaving> {
     // Before anything is sent over the network: the screen must appear at once.
     runtime.draw()?;
     runtime.begin();
-    let input = input::events(crossterm::event::EventStream::new());
+    let input = input::events(editor::keyboard());
     let left = runtime
         .run(input, session.observations, signals, || guard.is_intact())
         .await;

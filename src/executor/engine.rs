@@ -289,6 +289,12 @@ impl Engine {
             model.apply(observation);
         }
         self.look_into(&needs.things, &mut model).await;
+        if let Some((cluster, needs)) = needs.target {
+            model.target = Some(match self.of_target(&cluster) {
+                Ok(target) => Ok(target.look_as_target(*needs).await),
+                Err(error) => Err(error.to_string()),
+            });
+        }
         model
     }
 

@@ -11,3 +11,4 @@ mod probes;
 mod recheck;
 mod saved_definitions;
 mod side_effects;
+mod target;

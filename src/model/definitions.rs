@@ -6,6 +6,8 @@ pub(crate) mod api_object;
 pub mod catalog;
 mod export;
 pub(crate) mod limits;
+pub mod link_definition;
+pub(crate) mod link_uri;
 pub(crate) mod links;
 mod password;
 pub(crate) mod permissions;
@@ -102,6 +104,8 @@ pub struct SavedDefinitions {
     pub path: String,
     /// Whether rmqtop saved it.
     pub is_own: bool,
+    /// Whether it holds only a link as it was before a run, to take the place of what that run made of it.
+    pub is_earlier_link: bool,
     pub digest: String,
     pub definitions: Definitions,
 }

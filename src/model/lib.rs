@@ -75,11 +75,15 @@ pub use collections::{IntoTree, Ordered};
 pub use definitions::api_object::{ObjectQuery, ObjectReport};
 pub use definitions::catalog::{Catalog, Grant, Routing};
 pub use definitions::limits::{LimitOwner, LimitReport};
+pub use definitions::link_definition::{LinkDefinition, LinkName, LinkSide};
+pub use definitions::link_uri::{LinkUri, LinkUriError};
 pub use definitions::links::{BrokerLink, LinkKind, LinkReport};
 pub use definitions::permissions::Permission;
 pub use definitions::policy::keys::{PolicyKey, PolicyTarget, Takes};
 pub use definitions::policy::pattern::PolicyPattern;
-pub use definitions::policy::{ApplyTo, Definition, PolicyFault, PolicyName, PolicyRule, Support};
+pub use definitions::policy::{
+    ApplyTo, Definition, PolicyFault, PolicyLayer, PolicyName, PolicyRule, Support,
+};
 pub use definitions::resource::{
     Cell, Holds, Resource, ResourceField, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
 };

@@ -275,6 +275,21 @@ mod tests {
     }
 
     #[test]
+    fn a_zlib_body_is_shown_decoded_and_text_that_begins_like_one_is_not() {
+        let mut packed =
+            flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::default());
+        std::io::Write::write_all(&mut packed, b"add 2 3").unwrap();
+        for (body, shown) in [
+            (packed.finish().unwrap(), "add 2 3"),
+            (b"x^2 + y^2".to_vec(), "x^2 + y^2"),
+        ] {
+            let mut message = Message::default();
+            message.show(&body, None);
+            assert_eq!(message.body.lines()[0].raw(), shown);
+        }
+    }
+
+    #[test]
     fn a_screen_gets_only_the_beginning_of_a_whole_body() {
         let shown = |bytes: &[u8]| Body::of(bytes, bytes.len()).beginning().collect::<Vec<_>>();
         assert_eq!(shown(&vec![b'x'; 200_000])[0].raw().len(), super::SHOWN);

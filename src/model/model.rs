@@ -110,6 +110,10 @@ pub struct Model {
     pub message_file: Option<Result<ExportSummary, String>>,
     /// The body or the password that a plan sends, or why its file cannot be read.
     pub input_file: Option<Result<Withheld<Vec<u8>>, String>>,
+    /// The cluster to which a plan sends messages, as read for their virtual host; or why it gets none.
+    pub target: Option<Result<Box<Model>, String>>,
+    /// The names of the other clusters in the configuration, for a form to offer.
+    pub other_clusters: Vec<String>,
     /// What the configuration forbids beyond its inventory.
     pub restrictions: Restrictions,
     /// The canary's user and virtual host, if it is configured to send messages.

@@ -6,8 +6,8 @@ mod target;
 
 pub use crate::catalog::{Action, Runbook};
 pub use manner::{
-    Harm, PackageManner, Patience, Removal, ReplayInto, RestartManner, Selection, ServerManner,
-    ServiceOrder, StopManner,
+    Harm, MoveTarget, PackageManner, Patience, Removal, ReplayInto, RestartManner, Selection,
+    ServerManner, ServiceOrder, StopManner,
 };
 pub use target::ActsOn;
 

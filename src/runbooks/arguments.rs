@@ -7,6 +7,7 @@ pub mod consent;
 pub(crate) mod fence;
 pub(crate) mod fields;
 pub(crate) mod hint;
+pub(crate) mod password;
 
 pub use asking::Asking;
 pub(crate) use asking::one_at_a_time;
@@ -225,6 +226,12 @@ impl Arg {
                 Prompt::pick(std::iter::once(any).chain(asking.others()).collect())
             }
             Takes::Node => Prompt::pick(asking.others()),
+            Takes::Text(_)
+                if let (("vhost", Some(_)), Some(scope)) =
+                    ((self.key, self.default), asking.scope) =>
+            {
+                Prompt::Text(scope.0.raw().to_owned())
+            }
             Takes::Text(_) | Takes::Pattern | Takes::Number(..) => {
                 Prompt::Text(self.default.unwrap_or_default().to_owned())
             }

@@ -5,6 +5,7 @@ mod clients;
 mod cluster;
 mod declaration;
 mod haproxy;
+mod links;
 mod messages;
 mod node;
 mod policy;
@@ -15,6 +16,7 @@ mod vhost;
 mod vip;
 
 // What a resume, an undo or a start needs from a runbook.
+pub use links::editor_of as link_editor;
 pub(crate) use node::join::destroyed as joining_effect;
 pub(crate) use node::leave::{forget_queues, keep_streams, shrink};
 pub(crate) use node::replication::restore as restore_replicas;
@@ -23,8 +25,8 @@ pub(crate) use routes::publish::{ROUTE, envelope};
 pub(crate) use vhost::definitions_restore::at_boot;
 
 use crate::action::{
-    PackageManner, Patience, Removal, ReplayInto, RestartManner, Selection, ServerManner,
-    ServiceOrder, StopManner,
+    MoveTarget, PackageManner, Patience, Removal, ReplayInto, RestartManner, Selection,
+    ServerManner, ServiceOrder, StopManner,
 };
 use crate::advice::refusal::Refusal;
 use crate::advice::undo::UndoArguments;
@@ -33,12 +35,13 @@ use crate::arguments::fence::Fence;
 use crate::plan::draft::Draft;
 use crate::plan::target::Asked;
 use crate::spec::RunbookSpec;
-use access::{permission, user, virtual_host};
+use access::{limit, permission, user, virtual_host};
 use clients::{clients_rebalance, connection_close, connection_limit};
 use cluster::stop_start_cluster::{self, start, stop};
 use cluster::{bootstrap, certificate_reload, recover_partition, rename_cluster, rolling_restart};
 use declaration::{field_named, runbooks};
 use haproxy::{lb_deploy, lb_server, logs_setup, service};
+use links::{shovel, upstream};
 use messages::{purge_delete, queue_export, queue_import, queue_look, queue_move, queue_replay};
 use node::{alarm_relief, cookie_align, join, leave, node_type, start_stop, wipe};
 use replicas::{mirror, quorum, replica_repair};
@@ -54,7 +57,7 @@ use serde::{Deserialize, Serialize};
 use upgrade::{
     feature_enable, queue_redeclare, quorum_advice, quorum_migrate, rolling_upgrade, upgrade_advice,
 };
-use vhost::{definitions_restore, definitions_save, link_restart, vhost_start};
+use vhost::{definitions_restore, definitions_save, vhost_start};
 use vip::{vip_deploy, vip_drill, vip_move};
 
 // Each row has the arguments of a runbook, its spec and its planner. The menu keeps this order within each group.
@@ -166,7 +169,11 @@ runbooks! { asked, consent, fence;
         vhost: VhostName,
         /// The queues that hold them.
         queues: Vec<QueueName>,
-        to: QueueName,
+        /// Chooses them instead.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pattern: Option<String>,
+        #[serde(flatten)]
+        to: MoveTarget,
         #[serde(flatten)]
         which: Selection,
         /// Only the messages that match.
@@ -200,10 +207,21 @@ runbooks! { asked, consent, fence;
     }
         => purge_delete::DELETE, purge_delete::delete(asked.anywhere()?, vhost, only, consent);
     /// Creates or replaces a policy.
-    PolicySet { rule: PolicyRule }
+    PolicySet {
+        rule: PolicyRule,
+        /// Set for an operator policy.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        operator: Option<Shown>,
+    }
         => policy::SET, policy::set(asked.anywhere()?, rule, consent);
     /// Removes a policy.
-    PolicyClear { vhost: VhostName, name: PolicyName }
+    PolicyClear {
+        vhost: VhostName,
+        name: PolicyName,
+        /// Set for an operator policy.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        operator: Option<Shown>,
+    }
         => policy::CLEAR, policy::clear(asked.anywhere()?, vhost, name, consent);
     /// Mirrors classic queues on a majority of the current members (until 3.13).
     MirrorMajority {
@@ -350,7 +368,19 @@ runbooks! { asked, consent, fence;
         name: Shown,
         vhost: VhostName,
     }
-        => link_restart::RESTART, link_restart::plan(asked.anywhere()?, vhost, name);
+        => links::restart::RESTART, links::restart::plan(asked.anywhere()?, vhost, name);
+    /// Creates a shovel, or changes it.
+    ShovelSet(args: Box<shovel::ShovelArgs>)
+        => shovel::SET, shovel::set(asked.anywhere()?, args, consent);
+    /// Deletes a shovel.
+    ShovelDelete { name: Shown, vhost: VhostName }
+        => shovel::DELETE, links::delete(asked.anywhere()?);
+    /// Creates a federation upstream, or changes it.
+    UpstreamSet(args: Box<upstream::UpstreamArgs>)
+        => upstream::SET, upstream::set(asked.anywhere()?, args);
+    /// Deletes a federation upstream.
+    UpstreamDelete { name: Shown, vhost: VhostName }
+        => upstream::DELETE, links::delete(asked.anywhere()?);
     /// Limits the connections of a user or a virtual host.
     ConnectionLimit {
         /// A number, or `none`.
@@ -359,6 +389,12 @@ runbooks! { asked, consent, fence;
         owner: LimitOwner,
     }
         => connection_limit::LIMIT, connection_limit::plan(asked.anywhere()?, owner, limit);
+    /// Limits the channels of a user to a number, or to `none`.
+    ChannelLimit { limit: Shown, user: Shown }
+        => limit::CHANNELS, limit::plan(asked.anywhere()?);
+    /// Limits the queues of a virtual host to a number, or to `none`.
+    QueueLimit { limit: Shown, vhost: VhostName }
+        => limit::QUEUES, limit::plan(asked.anywhere()?);
     /// Restores what a saved export has and the cluster lacks.
     DefinitionsRestore {
         /// A run that saved definitions, or a file.
@@ -447,7 +483,8 @@ runbooks! { asked, consent, fence;
         file: Shown,
         /// The vhost of the target.
         vhost: VhostName,
-        to: QueueName,
+        /// `None` for the queue from which each message was saved.
+        to: Option<QueueName>,
         /// Only the messages that were saved from this queue.
         from: Option<QueueName>,
         /// Set if a missing target is declared.
@@ -456,7 +493,7 @@ runbooks! { asked, consent, fence;
         #[serde(default, skip_serializing_if = "Option::is_none")]
         rekey: Option<Shown>,
     }
-        => queue_import::IMPORT, queue_import::plan(asked.anywhere()?, (vhost, to), (from.as_ref(), create.as_ref()), consent);
+        => queue_import::IMPORT, queue_import::plan(asked.anywhere()?, (vhost, to.as_ref()), (from.as_ref(), create.as_ref()), consent);
     /// Saves the definitions in a file.
     DefinitionsSave {
         /// By default, one in the state directory.

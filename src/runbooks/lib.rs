@@ -20,8 +20,8 @@ pub mod steps;
 pub mod templates;
 
 pub use action::{
-    Action, Harm, PackageManner, Removal, ReplayInto, RestartManner, Runbook, Selection,
-    ServerManner, ServiceOrder, StopManner,
+    Action, Harm, MoveTarget, PackageManner, Removal, ReplayInto, RestartManner, Runbook,
+    Selection, ServerManner, ServiceOrder, StopManner,
 };
 pub use advice::refusal::Refusal;
 pub use advice::undo::{UndoArguments, WayBack};
@@ -30,6 +30,7 @@ pub use arguments::consent::Consent;
 pub use arguments::fence::Attestation;
 pub use arguments::hint::{Completion, Hint, Typing};
 pub use arguments::{Answers, Arg, Asking, Choice, Fault, Marked, Place, Prompt, Takes};
+pub use catalog::link_editor;
 pub use conditions::checks::{Check, Severity};
 pub use conditions::facts::{Fact, Recollection};
 pub use conditions::question::{Needs, Question};

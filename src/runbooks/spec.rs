@@ -111,7 +111,9 @@ pub enum Group {
     Alarms,
     /// The load balancers and VIPs in front of the brokers.
     Front,
-    /// Virtual hosts, links, limits and definitions.
+    /// Shovels and federation.
+    Links,
+    /// Virtual hosts, limits and definitions.
     Definitions,
     /// Quorum queues, feature flags and newer releases.
     Upgrades,
@@ -136,7 +138,8 @@ impl Group {
             Self::Access => "Users and virtual hosts",
             Self::Alarms => "Alarms",
             Self::Upgrades => "Migration and upgrade",
-            Self::Definitions => "Virtual hosts, links and definitions",
+            Self::Links => "Shovels and federation",
+            Self::Definitions => "Virtual hosts, limits and definitions",
             Self::Front => "Load balancers and VIP",
             Self::Cluster => "The whole cluster",
         }
@@ -241,7 +244,13 @@ impl Action {
     /// Its arguments as a JSON object.
     pub(crate) fn fields(&self) -> Value {
         let mut fields = serde_json::to_value(self).unwrap_or_default();
-        fields.get_mut("rule").map(Value::take).unwrap_or(fields)
+        // The parts of a policy are arguments like the others.
+        if let Some(fields) = fields.as_object_mut()
+            && let Some(Value::Object(rule)) = fields.remove("rule")
+        {
+            fields.extend(rule);
+        }
+        fields
     }
 }
 

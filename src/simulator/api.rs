@@ -232,7 +232,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["consumers"] | ["consumers", "/"] => listed::consumers(world, |_| true),
         ["definitions"] => Answer::of(&listed::definitions(world)),
         ["stream", "consumers"] => clients::readers(world).into_iter().collect(),
-        ["operator-policies"] | ["stream", "publishers"] => Answer::of(&json!([])),
+        ["stream", "publishers"] => Answer::of(&json!([])),
         ["connections"] => Answer::of(&asked.page(match asked.stats {
             Stats::On => clients::connections(world),
             Stats::Off => clients::tracked(world),

@@ -7,6 +7,7 @@ use crate::clients::AtVip;
 use crate::faults::Faults;
 use crate::shell::link::HostLink;
 use crate::world::{BACKEND, Host, VIP, World};
+use rmqtop_connections::OtherClusters;
 use rmqtop_connections::{Amqp, Cluster, Knock, Management, Operate, Page, Scheme, SecretSource};
 use rmqtop_model::{
     Access, AccessRule, AmqpEntry, BalancerEntry, BlueprintEntry, ConfirmRule, HostEntry, HostName,
@@ -232,6 +233,7 @@ fn cluster(
         management,
         pages,
         canary: None,
+        others: OtherClusters::default(),
         may_probe: Mode::Operate.may_probe().ok(),
         amqp: Amqp::default(),
         vrrp_password: None,

@@ -159,8 +159,8 @@ pub struct World {
     pub(crate) has_poller: bool,
     /// The hosts' wall-clock time at the start of the simulation.
     clock: Timestamp,
-    /// `max-connections` by kind (`vhost` or `user`) and name.
-    pub(crate) limits: BTreeMap<(String, String), u64>,
+    /// By kind (`vhost` or `user`), name and key.
+    pub(crate) limits: BTreeMap<[String; 3], u64>,
     /// What requests have left at the paths that nothing else models; null if it was deleted.
     pub(crate) objects: BTreeMap<String, serde_json::Value>,
     /// The listed objects that requests have made or removed, by their paths.

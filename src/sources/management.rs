@@ -2,10 +2,12 @@
 //! the whole cluster. `wire` and `rows` parse the responses; nothing here evaluates them.
 
 mod absence;
+mod access;
 mod activity;
 mod api;
 mod catalog;
 mod checks;
+mod client_properties;
 mod cluster;
 mod connections;
 mod definitions;
@@ -48,6 +50,7 @@ mod wire;
 
 pub(crate) use api::Api;
 pub(crate) use checks::{QuorumCheck, VirtualHostCheck};
+pub(crate) use client_properties::ClientProperties;
 pub(crate) use cluster::{ClusterView, ThingView};
 pub(crate) use definitions::internal_exchanges;
 pub(crate) use definitions_copy::{readable_export, whole_export};

@@ -1,4 +1,4 @@
-"""The rules of docs/filters.md in Python, as the second opinion of filters.py. It follows the manual, and shares no
+"""The filter rules of docs/messages.md in Python, as a check on filters.py. It follows the manual, and shares no
 method with rmqtop: Python's own JSON, fractions, dates and expressions do the work.
 
 A verdict is True, False, or None for a message that cannot be judged.

@@ -146,7 +146,14 @@ async fn a_policy_that_the_plan_did_not_name_fails_the_run() {
         priority: 5,
         definition: Definition::parse(r#"{"max-length":500}"#).unwrap(),
     };
-    done(&demo, Action::PolicySet { rule }).await;
+    done(
+        &demo,
+        Action::PolicySet {
+            rule,
+            operator: None,
+        },
+    )
+    .await;
     let reason = failure(&demo, plan).await;
     assert!(reason.contains("the policy surprise"), "{reason}");
 }

@@ -30,7 +30,7 @@ fn import(path: &Path, to: &str) -> Action {
     Action::QueueImport {
         file: path.to_str().unwrap().into(),
         vhost: VhostName::new("/"),
-        to: QueueName::new(to),
+        to: Some(QueueName::new(to)),
         from: None,
         create: Some("create".into()),
         rekey: None,

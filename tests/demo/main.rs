@@ -9,6 +9,7 @@ mod engine;
 mod exports;
 mod failed_readings;
 mod interruptions;
+mod links;
 mod logs;
 mod messages;
 mod plan_transcripts;

@@ -10,6 +10,7 @@ use rmqtop_model::{
     ClusterName, ConnectionRow, Looked, Mode, NodeType, Payload, QueueName, Shown, SourceKind,
     Start, VhostName, clock,
 };
+use rmqtop_runbooks::MoveTarget;
 use rmqtop_runbooks::Removal;
 use rmqtop_runbooks::{Action, ReplayInto, RestartManner, RunOutcome, Selection, StopManner};
 use rmqtop_simulator::{Event, Kind, MemberSet, Release, Scenario};
@@ -348,7 +349,8 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
     let shift = Action::QueueMove {
         vhost: VhostName::new("/"),
         queues: vec![QueueName::new("orders.paid")],
-        to: QueueName::new("stock"),
+        pattern: None,
+        to: MoveTarget::named("stock"),
         which: Selection::first(0),
         filter: None,
         create: None,

@@ -434,12 +434,16 @@ async fn a_policy_is_set_and_cleared(
         priority: 5,
         definition: Definition::parse(r#"{"max-length":500}"#).unwrap(),
     };
-    let set = Action::PolicySet { rule };
+    let set = Action::PolicySet {
+        rule,
+        operator: None,
+    };
     done(&demo, set.clone()).await;
     again(&demo, set).await;
     let clear = Action::PolicyClear {
         vhost: VhostName::new("/"),
         name: PolicyName(Shown::new("short")),
+        operator: None,
     };
     done(&demo, clear.clone()).await;
     again(&demo, clear).await;

@@ -1,6 +1,6 @@
 //! The commands in the manual and in the help are valid.
 
-use crate::{output, pages, read};
+use crate::{manual, output, pages, read};
 use clap::error::ErrorKind;
 use rmqtop_cli::args;
 
@@ -75,13 +75,14 @@ fn the_readme_has_no_other_commands_than_those_that_are_tested() {
     }
 }
 
-/// The table of subcommands is complete.
+/// The manual mentions each, by its name alone or in a call.
 #[test]
 fn every_subcommand_is_named() {
-    let page = read("docs/commands.md");
+    let text: String = manual().into_iter().map(read).collect();
     for sub in args::command().get_subcommands() {
         let name = sub.get_name();
-        assert!(page.contains(&format!("| `{name}` |")), "{name}");
+        let mention = regex::Regex::new(&format!("`{name}`|rmqtop {name}[ `]")).unwrap();
+        assert!(mention.is_match(&text), "{name}");
     }
 }
 
@@ -126,7 +127,7 @@ fn the_examples_of_runbooks_parse() {
             examples += 1;
         }
     }
-    assert_eq!(examples, 26);
+    assert_eq!(examples, 28);
 }
 
 #[rstest::rstest]
@@ -166,7 +167,7 @@ fn a_guess_leads_to_its_command(#[case] words: &[&str], #[case] expected: &str) 
 #[case("top queues", "queues --sort ready")]
 #[case("memory mq1", "--filter node:NAME")]
 #[case("connections --user app", "--filter user:NAME")]
-#[case("shovel dead orders", "queue-move")]
+#[case("shovel dead orders", "shovel-set")]
 fn a_wrong_guess_is_told_the_right_words(#[case] line: &str, #[case] expected: &str) {
     let output = std::process::Command::new(env!("CARGO_BIN_EXE_rmqtop"))
         .args(line.split(' '))

@@ -7,18 +7,13 @@ mod examples;
 
 use rmqtop_cli::args;
 use rmqtop_connections::config::file;
-use rmqtop_console::Group;
-use rmqtop_console::keys::command::COMMANDS;
-use rmqtop_console::panes::panes;
 use rmqtop_diagnosis::findings::explanations;
 use rmqtop_diagnosis::lint::rules;
 use rmqtop_runbooks::conditions::checks;
-use rmqtop_runbooks::{Runbook, Severity};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use strum::IntoEnumIterator;
 
 fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(path).unwrap()
@@ -99,77 +94,6 @@ fn sections(parts: impl Iterator<Item = (String, String)>) -> String {
     parts.collect::<Vec<_>>().join("\n")
 }
 
-/// The program's own help has the rest.
-fn first_sentence(text: &str) -> String {
-    let (first, _) = text.split_once(". ").unwrap_or((text, ""));
-    first.trim_end_matches('.').to_owned()
-}
-
-fn keys() -> String {
-    sections(Group::iter().map(|group| {
-        let panes = panes().all.into_iter().map(|pane| &pane.command);
-        let commands = panes.chain(COMMANDS).filter(|spec| spec.group == group);
-        let (commands, typed): (Vec<_>, Vec<_>) =
-            commands.partition(|spec| !spec.chords.is_empty());
-        let typed: Vec<String> = typed
-            .iter()
-            .map(|spec| format!("`:{}`", spec.name))
-            .collect();
-        let typed =
-            (!typed.is_empty()).then(|| format!("\nWithout a key: {}.\n", typed.join(", ")));
-        let rows = commands.into_iter().map(|spec| {
-            let chords: Vec<String> = spec.chords.iter().map(|key| format!("`{key}`")).collect();
-            let prefix = if group == Group::Actions { "" } else { ":" };
-            let name = format!("`{prefix}{}`", spec.name);
-            [chords.join(", "), name, first_sentence(spec.doc)]
-        });
-        let head = ["keys", "command", "what it does"];
-        (
-            group.title().to_owned(),
-            table(head, rows) + &typed.unwrap_or_default(),
-        )
-    }))
-}
-
-fn commands() -> String {
-    let cli = args::command();
-    let commands = cli.get_subcommands().map(|sub| {
-        let about = sub.get_about().unwrap().to_string();
-        [format!("`{}`", sub.get_name()), about]
-    });
-    let options = cli
-        .get_arguments()
-        .filter(|arg| !arg.is_positional())
-        .map(|arg| {
-            let help = arg.get_help().unwrap().to_string();
-            [format!("`--{}`", arg.get_long().unwrap()), help]
-        });
-    let commands = table(["subcommand", "what it does"], commands);
-    let options = table(["common option", "meaning"], options);
-    format!("{commands}\n{options}")
-}
-
-fn runbooks() -> String {
-    let specs = || Runbook::iter().map(Runbook::spec);
-    let groups: BTreeSet<_> = specs().map(|spec| spec.group).collect();
-    sections(groups.into_iter().map(|group| {
-        let rows = specs().filter(|spec| spec.group == group);
-        let own = |usage: String| {
-            usage
-                .replace(" [--accept-loss]", "")
-                .replace(" [--vhost VHOST]", "")
-        };
-        let rows = rows.map(|spec| {
-            [
-                format!("`{}`", own(spec.usage())),
-                first_sentence(&spec.about()),
-            ]
-        });
-        let head = ["runbook", "what it does"];
-        (group.title().to_owned(), table(head, rows))
-    }))
-}
-
 /// The runbooks that need the same, from the last line of their help.
 fn rights() -> String {
     let cli = args::command();
@@ -189,55 +113,6 @@ fn rights() -> String {
         .into_iter()
         .map(|(needs, names)| [names.join(", "), needs]);
     table(["runbooks", "need"], rows)
-}
-
-/// A table whose first column is an id, with `N2` before `N10`.
-fn by_id<const N: usize>(head: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
-    let mut rows: Vec<_> = rows.collect();
-    rows.sort_by_key(|row| {
-        let id = row.first().unwrap();
-        let (letters, number) = id.split_at(id.find(char::is_numeric).unwrap());
-        (letters.to_owned(), number.parse::<u32>().unwrap())
-    });
-    table(head, rows.into_iter())
-}
-
-fn findings() -> String {
-    let rows = explanations().map(|it| [it.id, it.title, it.next].map(str::to_owned));
-    by_id(["id", "what is wrong", "what to do"], rows)
-}
-
-/// A table of ids and titles under each heading.
-fn grouped(what: &str, rows: &[(&str, [&str; 2])]) -> String {
-    let headings: BTreeSet<&str> = rows.iter().map(|(heading, _)| *heading).collect();
-    sections(headings.into_iter().map(|heading| {
-        let own = rows.iter().filter(|(it, _)| *it == heading);
-        (
-            heading.to_owned(),
-            by_id(["id", what], own.map(|(_, row)| row.map(str::to_owned))),
-        )
-    }))
-}
-
-fn lints() -> String {
-    let severities: Vec<String> = rules::ALL
-        .iter()
-        .map(|it| format!("{:?}", it.severity))
-        .collect();
-    let rows = rules::ALL.iter().zip(&severities);
-    let rows = rows.map(|(rule, severity)| (severity.as_str(), [rule.id, rule.title]));
-    grouped("what is wrong", &rows.collect::<Vec<_>>())
-}
-
-fn preflight() -> String {
-    let rows = checks::ALL.iter().map(|check| {
-        let heading = match check.severity {
-            Severity::Forbids => "Checks that refuse",
-            Severity::Warns => "Checks that warn",
-        };
-        (heading, [check.id, check.title])
-    });
-    grouped("what must hold", &rows.collect::<Vec<_>>())
 }
 
 /// The keys that have no comment in the example configuration.
@@ -310,12 +185,6 @@ fn configuration() -> String {
 fn the_tables_match_the_program() {
     let mut stale = Vec::new();
     for (page, name, made) in [
-        ("console", "keys", keys()),
-        ("commands", "commands", commands()),
-        ("runbooks", "runbooks", runbooks()),
-        ("findings-reference", "findings", findings()),
-        ("lints", "lints", lints()),
-        ("checks", "checks", preflight()),
         ("safety", "rights", rights()),
         ("configuration", "configuration", configuration()),
     ] {
@@ -362,7 +231,7 @@ fn sources(folder: &Path, all: &mut String) {
     }
 }
 
-/// Every id that a check can report needs an explanation, or the manual would miss it. No other id
+/// Every id that a check can report needs an explanation, or `explain` would miss it. No other id
 /// may have one.
 #[test]
 fn every_finding_is_explained_and_no_id_is_used_twice() {

@@ -2,6 +2,7 @@
 //! picture that differs from the one in the repository is a failure: look at both, then accept the
 //! new one with `RMQTOP_BLESS=1`. The README's animation is made and compared in the same way.
 
+mod links;
 mod usage;
 
 use rmqtop_cli::{Demo, DemoArgs};

@@ -208,7 +208,7 @@ fn the_console_starts_handles_a_resize_and_quits() {
     let folder = tempfile::tempdir().unwrap();
     let mut seat = Seat::console(&config(folder.path()), 24, 80);
     seat.wait_for("quay");
-    seat.wait_for("2 Node");
+    seat.wait_for("2 Cluster");
     seat.resize(50, 200);
     seat.wait_for("READ-ONLY");
     seat.resize(20, 60);
@@ -224,7 +224,7 @@ fn the_console_starts_handles_a_resize_and_quits() {
 fn the_window_gets_its_title_again_after_a_suspension() {
     let folder = tempfile::tempdir().unwrap();
     let mut seat = Seat::console(&config(folder.path()), 24, 80);
-    seat.wait_for("2 Node");
+    seat.wait_for("2 Cluster");
     seat.type_keys(b":suspend\r?");
     seat.wait_for("Help");
     let output = String::from_utf8_lossy(&seat.raw).into_owned();
@@ -263,7 +263,7 @@ fn a_missing_password_is_asked_for_and_never_shown() {
     // The echo is turned off right after the prompt.
     seat.look_on(Duration::from_millis(300));
     seat.type_keys(b"canary-7f3a\n");
-    seat.wait_for("2 Node");
+    seat.wait_for("2 Cluster");
     seat.wait_for("refused");
     let shown = String::from_utf8_lossy(&seat.raw).into_owned();
     assert!(!shown.contains("canary-7f3a"), "{shown}");
@@ -276,7 +276,7 @@ fn signals_restore_the_terminal() {
     for name in ["TERM", "HUP", "INT"] {
         let folder = tempfile::tempdir().unwrap();
         let mut seat = Seat::console(&config(folder.path()), 24, 80);
-        seat.wait_for("2 Node");
+        seat.wait_for("2 Cluster");
         seat.signal(name);
         seat.ended_cleanly();
     }

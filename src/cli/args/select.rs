@@ -12,6 +12,7 @@ use crate::output::say;
 use anyhow::{Context, bail};
 use etcetera::BaseStrategy;
 use jiff::tz::TimeZone;
+use rmqtop_connections::OtherClusters;
 use rmqtop_connections::config::file::{self, procedure};
 use rmqtop_connections::{Amqp, Cluster, Config, Management, Scheme, SecretSource, Typed, system};
 use rmqtop_console::keys::keymap::rebound;
@@ -91,13 +92,14 @@ impl Options {
         let (path, wanted) = (path(common)?, common.cluster.as_deref());
         // Also with a URL: a broken configuration may be one that forbids changes.
         let config = config(common)?;
+        let others = config.as_ref().map_or_default(OtherClusters::new);
         if let Some(url) = self.url()? {
             let cluster = waited(by_url::cluster(&url, config));
             let cluster = cluster.context("a URL needs an async runtime")??;
             if let Some(wanted) = wanted.filter(|it| *it != cluster.name) {
                 bail!("the cluster at {url} is {}, not {wanted}", cluster.name);
             }
-            return Ok(probing(common, cluster));
+            return Ok(probing(common, Cluster { others, ..cluster }));
         }
         let Some(config) = config else {
             if let Some(name) = wanted {
@@ -117,7 +119,13 @@ impl Options {
         });
         let cluster = cluster.with_context(|| format!("in {}", path.display()))?;
         understood(cluster).with_context(|| format!("in {}", path.display()))?;
-        Ok(probing(common, cluster.clone()))
+        Ok(probing(
+            common,
+            Cluster {
+                others,
+                ..cluster.clone()
+            },
+        ))
     }
 }
 
@@ -361,5 +369,6 @@ fn local_cluster(
         canary: None,
         amqp: Amqp::default(),
         vrrp_password: None,
+        others: OtherClusters::default(),
     })
 }

@@ -18,6 +18,7 @@ use rmqtop_console::{
 };
 use rmqtop_executor::engine::recording;
 use rmqtop_executor::{Engine, JournalError, StateDir, journal};
+use rmqtop_model::VhostName;
 use rmqtop_model::{Aim, DecodedFile, Mode, RunId, input};
 use std::path::Path;
 use std::time::Duration;
@@ -45,8 +46,13 @@ pub(super) async fn open(
             rotate,
             ..select::setup(common, &cluster, mode(common, &cluster))?
         };
+        let url = options.url()?;
         let opening = Opening {
-            landing: options.url()?.and_then(|url| url.thing),
+            scope: url
+                .as_ref()
+                .and_then(|url| url.vhost.as_deref())
+                .map(VhostName::new),
+            landing: url.and_then(|url| url.thing),
             ..Opening::default()
         };
         let engine = Engine::aimed(&cluster, aim_for(&setup, out.aim()));

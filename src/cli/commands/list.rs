@@ -20,7 +20,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use log_search::LogSearch;
 use rmqtop_connections::Cluster;
-use rmqtop_console::panes::{panes, queues};
+use rmqtop_console::panes::{panes, printable, queues};
 use rmqtop_console::state::views::sorting;
 use rmqtop_console::{App, Faults, ListChoice, Loaded, Msg, Setup};
 use rmqtop_executor::Engine;
@@ -445,11 +445,7 @@ fn shown(
     let mut app = App::new(setup, cluster.inventory.clone(), panes());
     app.model = model;
     app.update(Msg::Observed(Vec::new()), now);
-    let pane = panes()
-        .all
-        .into_iter()
-        .find(|pane| pane.name() == list.pane);
-    let pane = pane.context("there is no such pane")?;
+    let pane = printable(list.pane).context("there is no such pane")?;
     app.update(Msg::TabClicked(pane), now);
     if app.list().headings().is_empty()
         || (list.pane == "usage" && args.filter.starts_with("node:"))

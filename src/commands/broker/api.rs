@@ -3,7 +3,7 @@
 
 pub mod request;
 
-pub use request::{Disrupts, Password, Request, Right, path};
+pub use request::{Disrupts, LinkLogin, Password, Request, Right, path};
 
 use crate::shell::argv::Argv;
 use rmqtop_model::{

@@ -1,6 +1,6 @@
 //! The requests that search a queue, save or delete chosen messages, import them, and declare a target.
 
-use super::{Destination, MessageMove};
+use super::MessageMove;
 use crate::shell::argv::Argv;
 use jiff::Timestamp;
 use rmqtop_model::{FilterError, LargestBody, MessageFilter, QueueName, Unjudged, VhostName};
@@ -144,14 +144,12 @@ impl MessageScan {
             only,
             ..
         } = &self.taken;
-        let (runbook, options) = match (&self.outlet, to) {
-            (Outlet::Broker, Destination::Queue(to)) => ("queue-move", vec!["--to", to.0.raw()]),
-            (Outlet::Broker, Destination::Exchange) => ("queue-replay", vec!["--into", "exchange"]),
-            (Outlet::Broker, Destination::OwnQueue) => ("queue-replay", vec!["--into", "queue"]),
-            (Outlet::Nowhere, _) => ("queue-purge", Vec::new()),
-            (Outlet::File(file), _) => ("queue-export", vec!["--output", &file.path, "--remove"]),
-            (Outlet::Copy(file), _) => ("queue-export", vec!["--output", &file.path]),
-            (Outlet::Screen, _) => ("queue-look", Vec::new()),
+        let (runbook, options) = match &self.outlet {
+            Outlet::Broker => to.command(),
+            Outlet::Nowhere => ("queue-purge", Vec::new()),
+            Outlet::File(file) => ("queue-export", vec!["--output", &file.path, "--remove"]),
+            Outlet::Copy(file) => ("queue-export", vec!["--output", &file.path]),
+            Outlet::Screen => ("queue-look", Vec::new()),
         };
         let mut argv = Argv::new(
             "rmqtop",

@@ -4,17 +4,19 @@
 use super::identity::{self, Witness};
 use super::relay::{self, Relay};
 use super::short_strings::StandIns;
-use crate::config::Cluster;
 use crate::config::secret::SecretSource;
+use crate::config::{Cluster, NoTarget, OtherClusters};
 use crate::http::HttpFault;
 use crate::http::identity::Identity;
+use crate::http::management::ApiWriter;
+use crate::link;
 use crate::messages::{CLOSE, Courier};
 use crate::password::password;
 use crate::trace::Trace;
 use crate::way::Endpoint;
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{Connection, ConnectionProperties};
-use rmqtop_commands::{AmqpAddress, Permit};
+use rmqtop_commands::{AmqpAddress, ApiAddress, OtherCluster, Permit};
 use rmqtop_model::{AddressOrigin, FailureKind, HostEntry, Shown, VhostName};
 use secrecy::ExposeSecret;
 use std::path::PathBuf;
@@ -38,6 +40,7 @@ pub(crate) struct AmqpLogin {
     client_cert: Option<PathBuf>,
     /// The host that the operator has named for AMQP; `None` if rmqtop guesses.
     named_host: Option<String>,
+    others: OtherClusters,
 }
 
 impl AmqpLogin {
@@ -52,6 +55,7 @@ impl AmqpLogin {
             ca_file: own.ca_file,
             client_cert: own.client_cert,
             named_host: is_named.then(|| entry.address_of(host).to_owned()),
+            others: cluster.others.clone(),
         }
     }
 }
@@ -73,13 +77,21 @@ pub(crate) enum ConnectError {
         "this address is a guess, and nothing shows that it is the broker of the management API; {ADVICE}"
     )]
     Unproved,
+    #[error(transparent)]
+    NoTarget(#[from] NoTarget),
+    #[error("your configuration no longer has the host {} in the cluster {}", .0.host, .0.name)]
+    NoHost(OtherCluster),
 }
 
 impl ConnectError {
     pub(crate) fn kind(&self) -> FailureKind {
         match self {
             Self::Unreachable(fault) | Self::Login(fault) => fault.kind,
-            Self::OtherName(_) | Self::OtherBroker | Self::Unproved => FailureKind::NotConfigured,
+            Self::OtherName(_)
+            | Self::OtherBroker
+            | Self::Unproved
+            | Self::NoTarget(_)
+            | Self::NoHost(_) => FailureKind::NotConfigured,
         }
     }
 }
@@ -92,6 +104,22 @@ fn late<T>(_elapsed: tokio::time::error::Elapsed) -> Result<T, HttpFault> {
 }
 
 impl Courier {
+    /// The courier with the login and the API of another cluster.
+    pub(crate) fn of_other(&self, other: &OtherCluster) -> Result<Self, ConnectError> {
+        let cluster = self.login.others.target(&other.name)?;
+        let host = cluster.inventory.host(&other.host);
+        let host = host.ok_or_else(|| ConnectError::NoHost(other.clone()))?;
+        let at = ApiAddress::of(&cluster.inventory.api, host);
+        Ok(Self {
+            login: AmqpLogin::of(cluster, host),
+            api: ApiWriter::new(
+                at,
+                cluster.management.clone(),
+                link::way_to(cluster, &host.name),
+            ),
+        })
+    }
+
     /// Connects as the client `name`. The identity is unknown if only the operator vouches for the address.
     pub(crate) async fn connect(
         &self,

@@ -48,6 +48,7 @@ pub async fn confirm_api(
         port,
         user: cluster.management.username.clone(),
         with_tls: with_tls == Some(true),
+        other_cluster: None,
     };
     let api = ApiAddress::of(&cluster.inventory.api, host);
     let courier = Courier {
@@ -61,8 +62,12 @@ pub async fn confirm_api(
             amqp: at.to_string(),
         }),
         Ok(())
-        | Err(ConnectError::Unreachable(_) | ConnectError::Login(_) | ConnectError::Unproved) => {
-            Ok(())
-        }
+        | Err(
+            ConnectError::Unreachable(_)
+            | ConnectError::Login(_)
+            | ConnectError::Unproved
+            | ConnectError::NoTarget(_)
+            | ConnectError::NoHost(_),
+        ) => Ok(()),
     }
 }

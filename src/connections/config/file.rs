@@ -11,6 +11,7 @@ mod machines;
 pub mod procedure;
 mod words;
 
+use super::OtherClusters;
 use super::secret::SecretSource;
 use super::{Cluster, Config, Management, Scheme};
 use crate::{config, system};
@@ -243,6 +244,7 @@ impl RawCluster {
             canary,
             amqp,
             vrrp_password: blueprint.vrrp_password,
+            others: OtherClusters::default(),
         })
     }
 }

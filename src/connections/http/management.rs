@@ -1,6 +1,7 @@
 //! Owns writes to a management API: one request under a permit, sent once, and its outcome. The
 //! client that pollers hold can only read.
 
+mod link_body;
 mod session;
 
 pub(crate) use session::{Session, SessionError};
@@ -247,6 +248,11 @@ async fn secret_body(session: &Session<'_>, call: &ApiCall) -> Result<Option<Str
             .map_err(|why| format!("{file}: {why}"));
     }
     let request = call.request();
+    if let Some(login) = &request.link_login {
+        return link_body::with_passwords(session, &request, login)
+            .await
+            .map(Some);
+    }
     let (Some(password), Some(serde_json::Value::Object(mut body))) =
         (request.password, request.body)
     else {

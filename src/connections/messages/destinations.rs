@@ -14,7 +14,7 @@ use lapin::message::Delivery;
 use lapin::types::ShortString;
 use lapin::{BasicProperties, Channel, Connection};
 use rmqtop_commands::{Destination, MessageMove};
-use rmqtop_forecast::{NoRoom, Room, Route, Topology, Undeliverable};
+use rmqtop_forecast::{NoRoom, Queue, Room, Route, Topology, Undeliverable};
 use rmqtop_model::text::format::bytes;
 use rmqtop_model::{Death, QueueKind, QueueName};
 use std::collections::BTreeMap;
@@ -130,8 +130,16 @@ impl<'a> Destinations<'a> {
         }
     }
 
-    pub(super) fn topology(&self) -> &Topology {
-        &self.topology
+    pub(super) fn connection(&self) -> &'a Connection {
+        self.connection
+    }
+
+    /// The settings of the source queue. Another virtual host may have a queue of the same name.
+    pub(super) fn source(&self, from: &QueueName) -> Option<&Queue> {
+        match self.to.elsewhere() {
+            Some(_) => self.watch.source.as_deref(),
+            None => self.topology.queue(from),
+        }
     }
 
     /// Deletes the exchanges that the move has declared.
@@ -151,7 +159,7 @@ impl<'a> Destinations<'a> {
     /// How many of `left` messages may be fetched for the one target of a move. Without a consumer that
     /// makes room, it stops as soon as they do not all fit: the rest of the room is other publishers'.
     pub(super) async fn places(&mut self, left: u64) -> Result<u64, NoRoom> {
-        let Destination::Queue(to) = self.to else {
+        let Some(to) = self.to.queue() else {
             return Ok(left);
         };
         self.recount(to).await;
@@ -192,7 +200,7 @@ impl<'a> Destinations<'a> {
             let (queue, receiver) = known.ok_or_else(|| NoRoom::Unknown(name.clone()))?;
             receiver.room.fits(queue, size)?;
             // A replay removes the history, and a copy that expires elsewhere is no loss.
-            let is_move = matches!(self.to, Destination::Queue(_));
+            let is_move = self.to.queue().is_some();
             let deaths = if is_move {
                 history.deaths.as_slice()
             } else {
@@ -209,7 +217,7 @@ impl<'a> Destinations<'a> {
                 && self.leg.is_none()
                 && !receiver.has_consumers
                 && let Some(ttl) = own_ttl(&parcel.properties)
-                && let Some(reason) = topology.drops_on_expiry(from, queue, ttl)
+                && let Some(reason) = topology.drops_on_expiry(self.source(from), queue, ttl)
             {
                 return Err(Stay::Doomed(reason));
             }
@@ -299,7 +307,7 @@ impl<'a> Destinations<'a> {
             let Some(((ready, consumers), before)) = self.count(&name).await.zip(before) else {
                 continue;
             };
-            if consumers > 0 && matches!(self.to, Destination::Queue(_)) {
+            if consumers > 0 && self.to.queue().is_some() {
                 return true;
             }
             added += ready.saturating_sub(before);

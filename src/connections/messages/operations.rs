@@ -25,7 +25,10 @@ use tokio::time::{Instant, timeout};
 /// lapin then drops the connection without a closing handshake, and the broker logs a warning.
 pub(super) struct Operation<'a> {
     pub(crate) connection: &'a Connection,
+    /// The connection to the target of a move. If that breaks, the move still puts back what it holds.
+    pub(crate) outbound: &'a Connection,
     pub(crate) api: (&'a ApiWriter, &'a Permit),
+    /// Who publishes.
     pub(crate) user: &'a str,
     pub(crate) stand_ins: &'a StandIns,
     pub(super) printed: &'a Printed,
@@ -151,7 +154,7 @@ impl<'a> Operation<'a> {
         let source = Source::open(connection, &call.from, call.taking).await?;
         let scan = scan.map(|it| Scan::open(it, self.stand_ins, source.began_with()));
         let coverage = watch.coverage.clone();
-        let to = Destinations::new(connection, (call, self.user), self.stand_ins, watch);
+        let to = Destinations::new(self.outbound, (call, self.user), self.stand_ins, watch);
         let transfer = Transfer::new(call, source, to, self.printed).scanning(scan.transpose()?);
         let transfer = self.open.transfer.insert(transfer.covering(coverage));
         let moved = timeout(self.limit, transfer.go(connection, end)).await;

@@ -90,7 +90,7 @@ impl<'a> Transfer<'a> {
         printed: &'a Printed,
     ) -> Self {
         // The end of a subscription would delete a queue that deletes itself.
-        let queue = destinations.topology().queue(&call.from);
+        let queue = destinations.source(&call.from);
         if call.only.is_empty() && queue.is_some_and(|it| it.auto_delete == Some(false)) {
             source.prefer_subscribing();
         }
@@ -251,7 +251,7 @@ impl<'a> Transfer<'a> {
                 return Ok(Moved::All);
             }
         }
-        timeout(ANSWER, self.prove_goal())
+        timeout(ANSWER, self.prove_goal(connection))
             .await
             .unwrap_or_else(mute)
     }

@@ -11,6 +11,8 @@ use rmqtop_forecast::{InForce, Policies, PolicyUse, Standing};
 use rmqtop_model::queues::is_unavailable;
 use rmqtop_model::text::format;
 use rmqtop_model::text::words::count;
+use rmqtop_model::text::words::some;
+use rmqtop_model::{PolicyPattern, PolicyRule, Reading, Resource};
 use rmqtop_model::{QueueRow, Shown, Subject, Support};
 
 /// How many queues are listed; the rest is counted.
@@ -37,6 +39,9 @@ impl Page<'_> {
         let width = self.columns;
         self.spread();
         let is_stacked = self.columns == width;
+        if let Some(rule) = usage.rule.as_ref().filter(|rule| rule.is_for_exchanges()) {
+            self.matched_exchanges(rule);
+        }
         if let Some(queues) = app.policy_queues() {
             let sections = if is_stacked {
                 1 + queues.taken.len()
@@ -65,6 +70,33 @@ impl Page<'_> {
         }
         self.policy_settings(usage);
         self.policy_standing(&usage.standing);
+    }
+
+    fn matched_exchanges(&mut self, rule: &PolicyRule) {
+        let spec = Resource::Exchanges.spec();
+        let listed = self
+            .scene
+            .app
+            .model
+            .resources
+            .of(&Subject::Resources(spec.kind));
+        let pattern = PolicyPattern::new(rule.pattern.raw());
+        let Some(page) = listed.and_then(Reading::last) else {
+            return self.say(Role::Unknown, "its exchanges are not known");
+        };
+        let own = page
+            .rows
+            .iter()
+            .filter(|row| spec.text(row, "vhost") == Some(rule.vhost.0.raw()));
+        let names = own.filter_map(|row| spec.text(row, "exchange"));
+        let names: Vec<Shown> = names
+            .filter(|name| pattern.matches(name) != Some(false))
+            .map(Shown::new)
+            .collect();
+        self.heading(&format!("Matches {}", count(names.len(), "exchange")));
+        if !names.is_empty() {
+            self.say(Role::Text, &some(&names));
+        }
     }
 
     fn queue_excerpt(&mut self, queues: &Excerpt, rows: usize) {

@@ -15,6 +15,7 @@ use crate::keys::command::Command;
 use crate::state::App;
 use crate::state::effect::Effect;
 use crate::state::msg::KeyPress;
+use crate::state::notice::Tone;
 use crokey::key;
 use rmqtop_forecast::Exposure;
 use rmqtop_model::{Model, Moment, NodeName, VhostName};
@@ -102,6 +103,23 @@ impl Form {
             }
         }
         self.first = self.answers();
+    }
+
+    pub(crate) fn has_body(&self) -> bool {
+        self.spec == Runbook::Publish.spec()
+    }
+
+    pub(super) fn opens_editor(&self, press: KeyPress) -> bool {
+        self.has_body() && press.chord == key!(ctrl - o)
+    }
+
+    /// The body that was typed into the form.
+    pub(super) fn body(&self) -> Option<String> {
+        let field = self.fields.iter().find(|field| field.arg.key == "body")?;
+        let Input::Text(typed) = &field.input else {
+            return None;
+        };
+        (!typed.text().is_empty()).then(|| typed.text().to_owned())
     }
 
     /// Whether it only shows a route.
@@ -333,6 +351,55 @@ impl App {
         }
         self.modals.push(Modal::Form(Box::new(form)));
         Vec::new()
+    }
+
+    /// Like `begin`, with the cursor on `field`. Without one, it plans with the answers that the selected row gives.
+    pub(crate) fn begin_at(
+        &mut self,
+        spec: &'static RunbookSpec,
+        field: Option<&str>,
+        now: Moment,
+    ) -> Vec<Effect> {
+        let under = self.modals.len();
+        if field.is_none() {
+            // An earlier draft may be about another row.
+            self.drafts.remove(spec.name);
+        }
+        let effects = self.begin(spec, None, now);
+        let is_open = self.modals.len() > under;
+        match (
+            self.modals
+                .pop_if(|top| is_open && matches!(top, Modal::Form(_))),
+            field,
+        ) {
+            (Some(Modal::Form(mut form)), Some(field)) => {
+                form.go_to(field);
+                self.modals.push(Modal::Form(form));
+                effects
+            }
+            (Some(Modal::Form(form)), None) => self.submit(*form, now),
+            _ => effects,
+        }
+    }
+
+    /// Makes the file that the operator's editor has written the body of the open form.
+    pub(crate) fn body_edited(&mut self, edited: Result<String, String>, now: Moment) {
+        self.resumed = Some(now);
+        match (edited, self.modals.last_mut()) {
+            (Ok(path), Some(Modal::Form(form))) => {
+                for field in &mut form.fields {
+                    match field.arg.key {
+                        "body" => field.preset(""),
+                        "body-file" => field.preset(&path),
+                        _ => {}
+                    }
+                }
+                form.objection = None;
+                self.look_again(now);
+            }
+            (Ok(_), _) => {}
+            (Err(reason), _) => self.say(Tone::Refused, reason, now),
+        }
     }
 
     /// Goes on from the form of a route to that of a message.

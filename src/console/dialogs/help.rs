@@ -3,8 +3,9 @@
 use super::Scroll;
 use super::view::{Lines, scrolled, width};
 use crate::keys::availability::Availability;
-use crate::keys::command::{Command, Group};
+use crate::keys::command::{Command, CommandSpec, Group};
 use crate::keys::keymap::chord_words;
+use crate::panes::tabs::MERGED;
 use crate::screen::Drawn;
 use crate::screen::scene::Scene;
 use crate::theme::Role;
@@ -47,11 +48,11 @@ const AT_A_GLANCE: [(Command, &str); 22] = [
     (Command::Mute, "mute the finding"),
     (Command::Logs, "logs"),
     (Command::Count, "count all queues"),
-    (Command::Columns, "choose columns"),
-    (Command::Copy, "copy the name"),
+    (Command::NextPane, "next pane"),
+    (Command::Scope, "one vhost, or all"),
     (Command::Save, "save the view"),
     (Command::Run, "show the last run"),
-    (Command::Palette, "find a view or runbook"),
+    (Command::Palette, "pane, vhost or runbook"),
     (Command::PollNow, "refresh"),
     (Command::Pause, "pause"),
     (Command::Earlier, "go back in time"),
@@ -102,7 +103,9 @@ fn lines(scene: &Scene<'_>, columns: usize) -> Lines {
     for group in Group::iter().filter(|group| *group != Group::Actions || scene.app.may_change()) {
         lines.push(vec![Span::styled(group.title(), scene.bold(Role::Title))]);
         let commands = scene.app.commands().iter();
-        for spec in commands.filter(|spec| spec.group == group) {
+        let is_alias =
+            |spec: &CommandSpec| MERGED.iter().any(|(merged, _)| merged.name == spec.name);
+        for spec in commands.filter(|spec| spec.group == group && !is_alias(spec)) {
             let mut chords: Vec<String> = spec.chords.iter().map(|c| chord_words(c)).collect();
             if chords.is_empty() && group != Group::Actions {
                 chords.push(format!(":{}", spec.name));

@@ -336,15 +336,7 @@ impl App {
         let mut menu = ActionMenu::new(node.clone(), self.offers(node.as_ref(), now));
         menu.things = self.chosen(now).iter().map(|it| self.home_of(it)).collect();
         menu.things.dedup();
-        menu.things.retain(|it| {
-            matches!(
-                it,
-                Subject::Queue { .. }
-                    | Subject::Connection(_)
-                    | Subject::Policy { .. }
-                    | Subject::Application(_)
-            )
-        });
+        menu.things.retain(is_named_in_title);
         menu.keys = self.row_keys(now);
         menu.procedures = ProcedureEntry::all(self);
         let finding = subject.and_then(|subject| self.finding(subject));
@@ -394,6 +386,15 @@ fn usual_runbook(thing: &Subject) -> Option<Runbook> {
         Subject::Vip(_) => Some(Runbook::VipMove),
         Subject::Server { .. } => Some(Runbook::LbServer),
         Subject::Queue { .. } => Some(Runbook::QueueLook),
+        Subject::QueueGroup(_) => Some(Runbook::PolicySet),
+        Subject::Resource {
+            kind: Resource::Shovels,
+            ..
+        } => Some(Runbook::ShovelSet),
+        Subject::Resource {
+            kind: Resource::Federation,
+            ..
+        } => Some(Runbook::UpstreamSet),
         Subject::Resource {
             kind: Resource::Exchanges,
             ..
@@ -407,7 +408,7 @@ fn usual_runbook(thing: &Subject) -> Option<Runbook> {
             ..
         } => Some(Runbook::UserSet),
         Subject::Resource {
-            kind: Resource::Permissions,
+            kind: Resource::Access,
             ..
         } => Some(Runbook::PermissionSet),
         Subject::Connection(_)
@@ -421,6 +422,39 @@ fn usual_runbook(thing: &Subject) -> Option<Runbook> {
     }
 }
 
+fn is_named_in_title(thing: &Subject) -> bool {
+    matches!(
+        thing,
+        Subject::Queue { .. }
+            | Subject::Connection(_)
+            | Subject::Policy { .. }
+            | Subject::Application(_)
+            | Subject::Resource {
+                kind: Resource::Exchanges
+                    | Resource::Bindings
+                    | Resource::Users
+                    | Resource::Vhosts
+                    | Resource::Shovels
+                    | Resource::Federation,
+                ..
+            }
+    )
+}
+
+/// The runbooks of other groups that act on a queue.
+const ALSO_FOR_QUEUES: &[Runbook] = &[
+    Runbook::PolicySet,
+    Runbook::MirrorSync,
+    Runbook::QuorumMigrate,
+    Runbook::QueueRedeclare,
+    Runbook::QueueDeclare,
+    Runbook::Publish,
+    Runbook::Tap,
+    Runbook::Bind,
+    Runbook::Unbind,
+    Runbook::ShovelSet,
+];
+
 /// Whether a runbook acts on this thing. With nothing in particular selected, those for the cluster do.
 fn concerns(spec: &RunbookSpec, thing: Option<&Subject>, has_node: bool) -> bool {
     let is = |runbooks: &[Runbook]| runbooks.iter().any(|runbook| runbook.spec() == spec);
@@ -431,21 +465,19 @@ fn concerns(spec: &RunbookSpec, thing: Option<&Subject>, has_node: bool) -> bool
         Some(Subject::Server { .. }) if is(&[Runbook::LbServer]) => true,
         Some(Subject::Host(_)) if is(&[Runbook::Service]) => true,
         _ if has_node => spec.is_on_node(),
-        Some(Subject::Queue { .. }) => {
-            spec.group == Group::Queues
-                || is(&[
-                    Runbook::PolicySet,
-                    Runbook::MirrorSync,
-                    Runbook::QuorumMigrate,
-                    Runbook::QueueRedeclare,
-                    Runbook::QueueDeclare,
-                    Runbook::Publish,
-                    Runbook::Tap,
-                    Runbook::Bind,
-                    Runbook::Unbind,
-                ])
-        }
-        Some(Subject::Policy { .. }) => spec.group == Group::Policies,
+        Some(Subject::Queue { .. }) => spec.group == Group::Queues || is(ALSO_FOR_QUEUES),
+        Some(
+            Subject::Policy { .. }
+            | Subject::Resource {
+                kind: Resource::OperatorPolicies,
+                ..
+            },
+        ) => spec.group == Group::Policies,
+        Some(Subject::QueueGroup(_)) => is(&[Runbook::PolicySet]),
+        Some(Subject::Resource {
+            kind: Resource::Shovels | Resource::Federation,
+            ..
+        }) => spec.group == Group::Links,
         Some(Subject::Connection(_) | Subject::Channel(_) | Subject::Application(_)) => {
             is(&[Runbook::ConnectionClose, Runbook::ConnectionLimit])
         }
@@ -461,9 +493,9 @@ fn concerns(spec: &RunbookSpec, thing: Option<&Subject>, has_node: bool) -> bool
             ..
         }) => spec.group == Group::Routes,
         Some(Subject::Resource {
-            kind: Resource::Users | Resource::Permissions,
+            kind: Resource::Users | Resource::Access,
             ..
-        }) => spec.group == Group::Access || is(&[Runbook::ConnectionLimit]),
+        }) => spec.group == Group::Access || is(&[Runbook::ConnectionLimit, Runbook::ChannelLimit]),
         Some(Subject::Resource {
             kind: Resource::Vhosts,
             ..

@@ -1,6 +1,7 @@
 //! Owns the palette: commands, runbooks and clusters by name. An unavailable one stays visible with
 //! its reason.
 
+mod command_line;
 pub(crate) mod view;
 
 use super::menu::{NOTHING, Picked, is_named};
@@ -8,11 +9,14 @@ use super::procedure::ProcedureEntry;
 use super::{edits, is_deliberate};
 use crate::keys::command::{Command, CommandSpec, SavedAs};
 use crate::keys::text_field::{Edit, Field};
+use crate::panes::tabs::MERGED;
 use crate::state::App;
 use crate::state::msg::KeyPress;
+use rmqtop_model::VhostName;
 use rmqtop_model::text::filter::has_letters;
 use rmqtop_model::{Ordered, Shown};
 use rmqtop_runbooks::{Runbook, RunbookSpec};
+use std::collections::BTreeSet;
 use strum::IntoEnumIterator;
 
 /// Commands, runbooks and clusters by name.
@@ -20,6 +24,7 @@ use strum::IntoEnumIterator;
 pub struct Palette {
     commands: Vec<&'static CommandSpec>,
     clusters: Vec<String>,
+    vhosts: BTreeSet<VhostName>,
     scenarios: Vec<DemoScenario>,
     procedures: Vec<ProcedureEntry>,
     /// Recently used entries, the latest first.
@@ -51,6 +56,10 @@ pub enum PaletteEntry {
         /// The filter, as typed.
         text: String,
     },
+    /// Confines the console to a virtual host, or widens it to all.
+    Scope(Option<VhostName>),
+    /// A runbook with its arguments, as screens print it.
+    CommandLine(&'static RunbookSpec, Vec<String>),
     /// A scenario of the demo.
     Scenario(DemoScenario),
     /// A team's procedure.
@@ -70,8 +79,11 @@ impl PaletteEntry {
     pub fn name(&self) -> String {
         match self {
             Self::Command(spec) => spec.name.to_owned(),
-            Self::Runbook(spec) => spec.name.to_owned(),
+            Self::Runbook(spec) | Self::CommandLine(spec, _) => spec.name.to_owned(),
             Self::Filter { pane, text } => format!("{pane} /{}", Shown::new(text)),
+            Self::Scope(vhost) => vhost
+                .as_ref()
+                .map_or_else(|| "all".to_owned(), ToString::to_string),
             Self::Cluster(name) => format!("cluster {name}"),
             Self::Scenario(scenario) => format!("demo {}", scenario.name),
             Self::Procedure(entry) => entry.label(),
@@ -85,6 +97,7 @@ impl Palette {
         Self {
             commands: app.commands.clone(),
             clusters: app.setup.others.clone(),
+            vhosts: app.model.vhost_names(),
             scenarios: app.scenarios.clone(),
             procedures: ProcedureEntry::all(app),
             recent: app.recent.clone(),
@@ -96,7 +109,11 @@ impl Palette {
     /// The matches for the typed text: names that begin with it first, then those that contain it, are
     /// described by it or have its letters in this order. Recently used entries win ties.
     pub fn matches(&self) -> Vec<PaletteEntry> {
-        let wanted = self.field.text().trim().to_lowercase();
+        let line = command_line::without_program(self.field.text());
+        if let Some((spec, words)) = command_line::split(line) {
+            return vec![PaletteEntry::CommandLine(spec, words)];
+        }
+        let wanted = line.to_lowercase();
         let rank = |spec: &CommandSpec| {
             if spec.name.starts_with(&wanted) || spec.chords.contains(&wanted.as_str()) {
                 Some(0)
@@ -112,6 +129,7 @@ impl Palette {
         let is_listed = |spec: &&&CommandSpec| {
             !matches!(spec.command, Command::Palette | Command::Act(_))
                 && (!is_form(spec) || wanted.starts_with("save"))
+                && (wanted.len() > 2 || !MERGED.iter().any(|(merged, _)| merged.name == spec.name))
         };
         let commands = self
             .commands
@@ -130,6 +148,7 @@ impl Palette {
         found.extend(
             self.filters(&wanted)
                 .into_iter()
+                .chain(self.scopes(&wanted))
                 .chain(self.procedures(&wanted))
                 .chain(self.scenarios(&wanted)),
         );
@@ -163,6 +182,22 @@ impl Palette {
             };
             Some((rank?, entry))
         })
+    }
+
+    /// The virtual hosts, once something is typed. A pane or a runbook of the same name comes first.
+    fn scopes(&self, wanted: &str) -> Vec<(u8, PaletteEntry)> {
+        let wanted = wanted.strip_prefix("vhost ").unwrap_or(wanted);
+        let mut found = Vec::from_iter((wanted == "all").then_some((0, PaletteEntry::Scope(None))));
+        for vhost in self.vhosts.iter().filter(|_| !wanted.is_empty()) {
+            let name = vhost.0.raw().to_lowercase();
+            if name.contains(wanted) {
+                found.push((
+                    u8::from(name != wanted),
+                    PaletteEntry::Scope(Some(vhost.clone())),
+                ));
+            }
+        }
+        found
     }
 
     fn procedures(&self, wanted: &str) -> impl Iterator<Item = (u8, PaletteEntry)> {
@@ -219,7 +254,11 @@ impl Palette {
             Some(Command::Down) => self.selected = (self.selected + 1).min(last),
             Some(Command::Open) => {
                 return match matches.get(self.selected) {
-                    Some(PaletteEntry::Runbook(_)) if !is_deliberate(press) => Picked::Nothing,
+                    Some(PaletteEntry::Runbook(_) | PaletteEntry::CommandLine(..))
+                        if !is_deliberate(press) =>
+                    {
+                        Picked::Nothing
+                    }
                     Some(entry) => Picked::One(entry.clone()),
                     None => Picked::Nothing,
                 };

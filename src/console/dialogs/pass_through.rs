@@ -8,6 +8,14 @@ use crate::state::effect::Effect;
 use crate::state::msg::KeyPress;
 use rmqtop_model::Moment;
 
+/// Whether the key, pressed below a finished run, goes back to the panes.
+fn leaves_run(command: Command) -> bool {
+    matches!(
+        command,
+        Command::Pane(_) | Command::PreviousPane | Command::NextPane | Command::Filter
+    )
+}
+
 impl App {
     /// Whether action keys reach the selected row: in a pane, in the row's details, and after a run.
     pub(crate) fn takes_action_keys(&self, now: Moment) -> bool {
@@ -39,7 +47,9 @@ impl App {
             (Command::Plan, Modal::Form(_) | Modal::Actions(_)) if press.typed.is_none() => {}
             _ if !is_read => return None,
             // Keys typed after a confirmation must not hide or freeze the run.
-            (Command::Pane(_), Modal::Run(id, _)) if self.runs.get(id)?.is_live() => return None,
+            (_, Modal::Run(id, _)) if leaves_run(command) && self.runs.get(id)?.is_live() => {
+                return None;
+            }
             (Command::Pause | Command::PollNow, Modal::Run(..))
             | (Command::Help, Modal::Help(_)) => return None,
             (Command::Copy, Modal::Detail(subject, ..)) => {
@@ -49,7 +59,7 @@ impl App {
             (Command::Filter, Modal::Help(_)) => return Some(self.command(Command::Palette, now)),
             (Command::Pane(_), _) => self.close_all(),
             (Command::Fix, Modal::Run(..)) => {}
-            (_, Modal::Run(..)) if acts => {
+            (_, Modal::Run(..)) if acts || leaves_run(command) => {
                 // The key is meant for the pane above the run.
                 let shown = self.pane().name();
                 self.close_all();

@@ -67,7 +67,7 @@ impl App {
                 ),
                 None => Availability::when(
                     self.row_action(command, now).is_some(),
-                    "select a policy, a queue, a server or a message to edit",
+                    "select a policy, a queue, a link, a user, a server or a message to edit",
                 ),
             },
             Command::Look => Availability::when(
@@ -128,7 +128,13 @@ impl App {
                 Availability::when(self.can_travel(Step::Later), "this is the present")
             }
             Command::PollNow => Availability::when(self.frozen.is_none(), &self.with_keys(PAUSED)),
+            Command::Scope => Availability::when(
+                self.scope.is_some() || self.selected_vhost(now).is_some(),
+                "select a row of a virtual host, or type its name after :",
+            ),
             Command::Actions
+            | Command::PreviousPane
+            | Command::NextPane
             | Command::Route
             | Command::ChartSpan
             | Command::Logs

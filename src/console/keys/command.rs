@@ -1,7 +1,7 @@
 //! The table of commands with their default keys, which feeds dispatch, footer, help and palette. Each pane adds the
 //! row of the command that opens it; `row_actions` says what an action key does to a row.
 
-use super::row_actions::{RowAction, RowKey};
+use super::row_actions::{ObjectAction, RowAction, RowKey};
 
 /// Something that the operator can ask the console to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::EnumIter)]
@@ -58,6 +58,12 @@ pub enum Command {
     Bottom,
     /// Switches to the previous view.
     LastView,
+    /// Goes to the pane on the left.
+    PreviousPane,
+    /// Goes to the pane on the right.
+    NextPane,
+    /// Confines the console to the virtual host of the selected row, or widens it again.
+    Scope,
     /// Goes one view back.
     HistoryBack,
     /// Goes one view forward.
@@ -233,10 +239,13 @@ impl CommandSpec {
 /// Every command except those that open a pane, in the order of the help.
 #[rustfmt::skip]
 pub static COMMANDS: &[CommandSpec] = &[
+    spec(Command::PreviousPane, "previous-pane", &["left"], Group::Views, "Goes to the pane on the left, in this tab or the one before."),
+    spec(Command::NextPane, "next-pane", &["right"], Group::Views, "Goes to the pane on the right, in this tab or the next."),
+    spec(Command::Scope, "scope", &["="], Group::Views, "Shows only the virtual host of the selected row, or all again. Typing its name after : does the same, and :all widens it."),
     spec(Command::LastView, "last-view", &["-"], Group::Views, "Goes to the view before this one, and back again."),
     spec(Command::HistoryBack, "back", &["["], Group::Views, "Goes one view back."),
     spec(Command::HistoryForward, "forward", &["]"], Group::Views, "Goes one view forward."),
-    spec(Command::Palette, "palette", &[":"], Group::Console, "Finds a command or a runbook by its name.").hint("command"),
+    spec(Command::Palette, "palette", &[":"], Group::Console, "Finds a pane, a virtual host or a runbook by its name, and takes the commands that screens print.").hint("command"),
     spec(Command::Filter, "filter", &["/"], Group::Selected, "Shows only rows with this text; in details, only such lines. Also: !text for rows without it, =text for a whole name or number, -f text for its letters in order, ~pattern for a regular expression, column:text for one column, column:>9 for greater figures; ! inverts each of these.").hint("filter"),
     spec(Command::Help, "help", &["?", "f1"], Group::Console, "Lists every command with its keys.").hint("help"),
     spec(Command::Actions, "actions", &["a"], Group::Selected, "Lists what can be done to the selected row and to the cluster; type to find an action by its name or its rabbitmqctl command. Nothing is done until you have seen and confirmed the plan.").hint("actions"),
@@ -247,7 +256,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Mark, "mark", &["space"], Group::Selected, "Marks or unmarks the selected thing. Actions then apply to everything that is marked; esc clears all marks."),
     spec(Command::MarkRange, "mark-range", &["ctrl-space"], Group::Selected, "Marks every row from the selected one to the nearest mark."),
     spec(Command::Logs, "its-logs", &["l"], Group::Selected, "Opens the logs of the selected host or node, or the entries that name the selected row."),
-    spec(Command::Edit, "edit", &["e"], Group::Selected, "Edits a policy, a queue's policy or a server's weight, or sends a message again with changes. Nothing is done until you have seen and confirmed the plan."),
+    spec(Command::Edit, "edit", &["e"], Group::Selected, "Edits a policy, a queue's policy, a link, a user, a permission or a server's weight, or sends a message again with changes. Nothing is done until you have seen and confirmed the plan."),
     spec(Command::Look, "look", &["m"], Group::Selected, "Shows the next messages of the selected queue, and puts them back; in Messages, reads more. It asks first if that could cost a message or has other side effects."),
     spec(Command::Route, "route", &[], Group::Selected, "Shows where a message with a key and headers would go, or why it would go nowhere."),
     spec(Command::Mute, "mute", &["z"], Group::Selected, "Mutes the selected finding for an hour; again, for eight; again, ends the mute. To accept one in check and watch too, name it in the configuration."),
@@ -266,6 +275,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     act(RowAction::NodeType, "node-type", &["t"], "Makes a disc node a RAM node, or the reverse."),
     act(RowAction::NodeDrain, "node-drain", &["x"], "Puts a node into maintenance mode, or revives it."),
     act(RowAction::PolicyNew, "new", &["n"], "Creates a policy."),
+    act(RowAction::OperatorPolicyNew, "operator-policy-new", &["o"], "Creates an operator policy."),
     act(RowAction::PolicyClear, "policy-clear", &["x"], "Removes a policy."),
     act(RowAction::ServerDrain, "server-drain", &["x"], "Drains a server on every HAProxy, or makes it ready."),
     act(RowAction::ServerDisable, "server-maint", &["s"], "Disables a server on every HAProxy, or enables it."),
@@ -281,6 +291,30 @@ pub static COMMANDS: &[CommandSpec] = &[
     act(RowAction::MessageExport, "message-export", &["o"], "Saves the marked messages, or the selected one, to a file."),
     act(RowAction::MessageDelete, "message-delete", &["x"], "Deletes the marked messages, or the selected one."),
     act(RowAction::ClientClose, "client-close", &["x"], "Closes a connection, or those of a consumer or an application."),
+    act(RowAction::Object(ObjectAction::ShovelNew), "shovel-new", &["n"], "Creates a shovel."),
+    act(RowAction::Object(ObjectAction::UpstreamNew), "upstream-new", &["f"], "Creates a federation upstream."),
+    act(RowAction::Object(ObjectAction::LinkRestart), "link-restart", &["b"], "Restarts a link."),
+    act(RowAction::Object(ObjectAction::LinkDelete), "link-delete", &["x"], "Deletes a shovel or an upstream."),
+    act(RowAction::Object(ObjectAction::OwnerNew), "access-new", &["n"], "Creates a user or a virtual host."),
+    act(RowAction::Object(ObjectAction::OwnerGrant), "access-grant", &["v"], "Gives a user permissions in a virtual host."),
+    act(RowAction::Object(ObjectAction::OwnerTopic), "access-topic", &["t"], "Sets a topic permission."),
+    act(RowAction::Object(ObjectAction::OwnerConnections), "access-connections", &["s"], "Limits the connections of a user or a virtual host."),
+    act(RowAction::Object(ObjectAction::OwnerCount), "access-count", &["o"], "Limits the channels of a user, or the queues of a virtual host."),
+    act(RowAction::Object(ObjectAction::OwnerDelete), "access-delete", &["x"], "Deletes a user or a virtual host."),
+    act(RowAction::Object(ObjectAction::GrantNew), "grant-new", &["n"], "Gives a user permissions in a virtual host."),
+    act(RowAction::Object(ObjectAction::GrantClear), "grant-clear", &["x"], "Removes a permission, a topic permission or a limit."),
+    act(RowAction::Object(ObjectAction::OwnerSave), "access-save", &["f"], "Saves the definitions of a virtual host."),
+    act(RowAction::Object(ObjectAction::QueueNew), "queue-new", &["n"], "Declares a queue."),
+    act(RowAction::Object(ObjectAction::QueuePublish), "queue-publish", &["i"], "Publishes a message to a queue."),
+    act(RowAction::Object(ObjectAction::QueueBind), "queue-bind", &["f"], "Binds a queue to an exchange."),
+    act(RowAction::Object(ObjectAction::QueueDelete), "queue-remove", &["ctrl-d"], "Deletes a queue."),
+    act(RowAction::Object(ObjectAction::ExchangeNew), "exchange-new", &["n"], "Declares an exchange."),
+    act(RowAction::Object(ObjectAction::ExchangePublish), "exchange-publish", &["i"], "Publishes a message to an exchange."),
+    act(RowAction::Object(ObjectAction::ExchangeBind), "exchange-bind", &["f"], "Binds a queue or an exchange to an exchange."),
+    act(RowAction::Object(ObjectAction::ExchangeTap), "exchange-tap", &["t"], "Shows copies of what is published to an exchange."),
+    act(RowAction::Object(ObjectAction::ExchangeDelete), "exchange-remove", &["x"], "Deletes an exchange."),
+    act(RowAction::Object(ObjectAction::BindingNew), "binding-new", &["n"], "Adds a binding like the selected one."),
+    act(RowAction::Object(ObjectAction::BindingDelete), "binding-remove", &["x"], "Removes a binding."),
     spec(Command::Fix, "fix", &["!"], Group::Selected, "Plans the runbook that a finding or a refusal names."),
     spec(Command::NextList, "next-list", &["tab", "backtab"], Group::Moving, "Moves between the two lists of a pane. In details, selects the next name, which enter opens.").hint("other list"),
     spec(Command::Up, "up", &["k", "up"], Group::Moving, "Selects the row above.").everywhere(),

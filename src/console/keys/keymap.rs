@@ -142,12 +142,20 @@ fn yield_later_keys(commands: &mut [&'static CommandSpec], rules: &KeyRules) {
                 .flat_map(|own| own.chords)
                 .any(|used| key(used) == key(chord))
         };
-        let is_later = (matches!(spec.name, "usage" | "channels" | "exchanges")
-            || matches!(
-                spec.command,
-                Command::Look | Command::ChartSpan | Command::Act(_) | Command::Fix | Command::Undo
-            ))
-            && !rules.contains_key(spec.name);
+        let is_later = (matches!(
+            spec.name,
+            "usage"
+                | "channels"
+                | "exchanges"
+                | "links"
+                | "users"
+                | "scope"
+                | "next-pane"
+                | "previous-pane"
+        ) || matches!(
+            spec.command,
+            Command::Look | Command::ChartSpan | Command::Act(_) | Command::Fix | Command::Undo
+        )) && !rules.contains_key(spec.name);
         if is_later && spec.chords.iter().any(is_used) {
             *spec = Box::leak(Box::new(CommandSpec {
                 chords: &[],

@@ -119,6 +119,9 @@ impl App {
                     self.ask_for_plan(action, Consent::Withheld, now)
                 });
             }
+            Command::PreviousPane => self.step_pane(-1),
+            Command::NextPane => self.step_pane(1),
+            Command::Scope => self.toggle_scope(now),
             Command::LastView => self.trail.toggle_last(),
             Command::HistoryBack => self.trail.back(),
             Command::HistoryForward => self.trail.forward(),
@@ -350,8 +353,7 @@ impl App {
 
     /// Opens the pane with this name.
     pub(crate) fn visit(&mut self, name: &str) {
-        let found = self.panes.all.iter().find(|pane| pane.name() == name);
-        if let Some(pane) = found {
+        if let Some(pane) = self.pane_named(name) {
             self.trail.visit(pane);
         }
     }

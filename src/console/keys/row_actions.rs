@@ -2,16 +2,21 @@
 //! Their keys and names are in the command table. Used by key handling, the bar, the help and the action menu.
 
 mod kinds;
+mod objects;
 
 pub(crate) use kinds::{RowAction, RowKey, RowKind};
+pub(crate) use objects::ObjectAction;
 
 use super::command::{Command, CommandSpec};
 use crate::dialogs::Modal;
 use crate::dialogs::form::Form;
+use crate::panes::policies::OperatorPolicies;
 use crate::state::App;
 use crate::state::effect::Effect;
 use crate::state::notice::Tone;
+use crate::widgets::list::Listing;
 use crokey::KeyCombination;
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::{
     Message, Moment, NodeState, NodeType, NodeView, Ordered, Page, QueueType, Resource,
     ServerStatus, Subject,
@@ -79,7 +84,14 @@ impl App {
                 RowKind::Node
             }
             Some(Subject::Message(_)) | None if self.browsed().is_some() => RowKind::Message,
-            Some(Subject::Policy { .. }) => RowKind::Policy,
+            _ if let Some(kind) = self.object_kind(subject.as_ref()) => kind,
+            Some(
+                Subject::Policy { .. }
+                | Subject::Resource {
+                    kind: Resource::OperatorPolicies,
+                    ..
+                },
+            ) => RowKind::Policy,
             None if self.pane().runbook == Some(Runbook::PolicySet.spec().name) => RowKind::Policy,
             Some(Subject::Server { .. }) => RowKind::Server,
             Some(Subject::Vip(_)) => RowKind::Vip,
@@ -146,8 +158,9 @@ impl App {
         bound.order_by_key(|(action, _)| *action);
         let mut usable = Vec::new();
         for (action, spec) in bound {
-            let shortcut = self.shortcut(action, &row, now);
-            if self.applies(action, shortcut.runbook, &row, now) {
+            if let Some(shortcut) = self.shortcut(action, &row, now)
+                && self.applies(action, shortcut.runbook, &row, now)
+            {
                 usable.push((spec, shortcut));
             }
         }
@@ -164,6 +177,9 @@ impl App {
         let model = &self.model;
         if rights::unavailable(runbook.spec(), model).is_some() {
             return false;
+        }
+        if matches!(action, RowAction::Object(_)) {
+            return true;
         }
         if let Some(node) = &row.node {
             let is_for_members =
@@ -184,7 +200,7 @@ impl App {
             return self.applies_to_message(action, row.subject.as_ref());
         }
         let Some(subject) = &row.subject else {
-            return action == RowAction::PolicyNew;
+            return matches!(action, RowAction::PolicyNew | RowAction::OperatorPolicyNew);
         };
         // Finding a row among very many would slow every frame.
         let is_long = model.queues.last().is_some_and(Page::is_long);
@@ -216,7 +232,7 @@ impl App {
     }
 
     #[expect(clippy::too_many_lines, reason = "a table: the runbook of each key")]
-    fn shortcut(&self, action: RowAction, row: &SelectedRow<'_>, now: Moment) -> Shortcut {
+    fn shortcut(&self, action: RowAction, row: &SelectedRow<'_>, now: Moment) -> Option<Shortcut> {
         let node_is = |holds: &dyn Fn(&NodeView<'_>) -> bool| row.node.as_ref().is_some_and(holds);
         let server_is = |holds: fn(&ServerStatus) -> bool| {
             let hosts = self.model.inventory.balancers();
@@ -238,7 +254,12 @@ impl App {
             to: Some(to),
             ..run(label, Runbook::LbServer)
         };
-        match action {
+        Some(match action {
+            RowAction::Object(action) => {
+                let request = self.object_request(action, row.subject.as_ref())?;
+                run(request.label, request.runbook)
+            }
+            RowAction::OperatorPolicyNew => run("operator policy", Runbook::PolicySet),
             RowAction::NodeStop => match row.node.as_ref().map(|node| node.state) {
                 Some(NodeState::AppStopped) => run("start", Runbook::StartApp),
                 Some(NodeState::Down | NodeState::Restarting | NodeState::NotRunning) => {
@@ -297,7 +318,7 @@ impl App {
             RowAction::MessageDelete => run("delete", Runbook::QueuePurge),
             RowAction::MessageEdit => run("send a copy", Runbook::Publish),
             RowAction::ClientClose => run("close", Runbook::ConnectionClose),
-        }
+        })
     }
 
     /// Whether the node and the cluster may disagree about its membership.
@@ -315,20 +336,15 @@ impl App {
 
     /// Opens the plan for an action key, or a form if something must be chosen.
     pub(crate) fn act(&mut self, action: RowAction, now: Moment) -> Vec<Effect> {
-        let Some((shortcut, subject)) = self
-            .selected_row(now)
-            .map(|row| (self.shortcut(action, &row, now), row.subject))
-        else {
+        let Some(row) = self.selected_row(now) else {
             return Vec::new();
         };
-        if action == RowAction::PolicyNew {
-            return self.new_policy(now);
-        } else if action == RowAction::MessagesMore {
-            return self.read_more(now);
-        } else if action == RowAction::MessagesSearch {
-            return self.search_queue(now);
+        let shortcut = self.shortcut(action, &row, now);
+        let subject = row.subject;
+        if let Some(effects) = self.act_without_form_of_row(action, subject.as_ref(), now) {
+            return effects;
         }
-        let Some(subject) = subject else {
+        let Some((shortcut, subject)) = shortcut.zip(subject) else {
             self.say(Tone::Refused, "nothing is selected", now);
             return Vec::new();
         };
@@ -370,6 +386,40 @@ impl App {
             }
         }
         Vec::new()
+    }
+
+    /// The keys that find their own way to a form or a plan; `None` for the others.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "most keys ask the form of their runbook"
+    )]
+    fn act_without_form_of_row(
+        &mut self,
+        action: RowAction,
+        subject: Option<&Subject>,
+        now: Moment,
+    ) -> Option<Vec<Effect>> {
+        Some(match action {
+            RowAction::PolicyNew if self.list().id() != OperatorPolicies::ID => {
+                self.new_policy(PolicyLayer::Ordinary, now)
+            }
+            RowAction::PolicyNew | RowAction::OperatorPolicyNew => {
+                self.new_policy(PolicyLayer::Operator, now)
+            }
+            RowAction::PolicyClear => {
+                let policy = self.operator_policy(subject?)?.policy;
+                let answers = [
+                    ("name", policy.name.raw()),
+                    ("vhost", policy.vhost.0.raw()),
+                    ("operator", "operator"),
+                ];
+                self.ask_for_plan(Runbook::PolicyClear.with(answers)?, Consent::Withheld, now)
+            }
+            RowAction::MessagesMore => self.read_more(now),
+            RowAction::MessagesSearch => self.search_queue(now),
+            RowAction::Object(action) => self.act_on_object(action, subject, now),
+            _ => return None,
+        })
     }
 
     /// Without marks, a key means the selected message, and not all that were read.

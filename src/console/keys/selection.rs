@@ -60,7 +60,7 @@ impl App {
     }
 
     /// In a sorted list the first row may change, and what was opened for it must not.
-    pub(super) fn hold_selection(&mut self, now: Moment) {
+    pub(crate) fn hold_selection(&mut self, now: Moment) {
         if self.list_state().choice.sorting.is_some()
             || matches!(
                 self.selected(now),

@@ -17,6 +17,7 @@ use crate::widgets::words;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
+use rmqtop_model::Reading;
 use rmqtop_model::text::format;
 use rmqtop_model::{ConnectionRow, Model, Moment, NodeName, Route, Shown, SourceKind, Subject};
 use std::borrow::Cow;
@@ -57,14 +58,14 @@ impl Listing for Connections {
         Column::<Self>::new("through", "THROUGH", 'T', |it| through(it.route.as_ref()).into(), |it, scene| route(it.route.as_ref(), scene)).names(7, 24),
         Column::<Self>::new("node", "NODE", 'N', |it| it.node.as_ref().map(NodeName::as_str).into(), |row, scene| node(row, scene)).names(4, 30).drops(3),
         Column::<Self>::new("state", "STATE", 'S', |it| word(it.state.as_ref()).into(), |row, scene| state(row, scene)).words(16),
-        Column::<Self>::new("in", "IN", 'I', |it| it.received.into(), |it, scene| flow(it.received, scene)).figures(format::BYTE_RATE_WIDTH).drops(1),
-        Column::<Self>::new("out", "OUT", 'O', |it| it.sent.into(), |it, scene| flow(it.sent, scene)).figures(format::BYTE_RATE_WIDTH).drops(1),
+        Column::<Self>::new("in", "IN", 'I', |it| it.received.into(), |it, scene| flow(it.received, scene)).figures(format::BYTE_RATE_WIDTH).drops(2),
+        Column::<Self>::new("out", "OUT", 'O', |it| it.sent.into(), |it, scene| flow(it.sent, scene)).figures(format::BYTE_RATE_WIDTH).drops(2),
         Column::<Self>::new("channels", "CHANNELS", 'C', |it| it.channels.into(), |it, scene| scene.count(it.channels)).figures(8).drops(4),
         Column::<Self>::new("vhost", "VHOST", 'V', |it| it.vhost.as_ref().map(|vhost| vhost.0.as_str()).into(), |row, scene| vhost(row, scene)).names(5, 20).drops(5),
         Column::<Self>::new("tls", "TLS", 'L', |it| tls(it).into(), |it, scene| scene.word(Role::Dim, tls(it))).words(3).drops(6),
         Column::<Self>::new("library", "LIBRARY", 'B', |it| word(it.library.as_ref()).into(), |it, scene| scene.word(Role::Dim, word(it.library.as_ref()))).names(7, 30).drops(7),
-        Column::<Self>::new("client", "CLIENT", 'E', |it| client(it).into(), |it, scene| scene.word(Role::Dim, own_end(it, it.model))).names(6, 52).drops(8),
-        Column::<Self>::new("address", "ADDRESS", 'D', |row| row.model.identity_of(row).address().into(), |row, scene| scene.word(Role::Dim, row.model.identity_of(row).address())).names(7, 44).drops(2),
+        Column::<Self>::new("client", "CLIENT", 'E', |it| client(it).into(), |it, scene| scene.word(Role::Dim, own_end(it, it.model))).names(6, 52).drops(1),
+        Column::<Self>::new("address", "ADDRESS", 'D', |row| row.model.identity_of(row).address().into(), |row, scene| scene.word(Role::Dim, row.model.identity_of(row).address())).names(7, 44).drops(8),
         Column::<Self>::new("family", "FAMILY", 'F', |row| Some(row.model.identity_of(row).application.pattern().to_string()).into(), |row, scene| scene.word(Role::Dim, Some(row.model.identity_of(row).application.pattern().to_string()))).drops(9),
     ];
 
@@ -236,6 +237,24 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     page.figure("protocol", text(&row.protocol));
     page.figure("TLS up to the broker", tls(row).map(str::to_owned));
     state_section(page, row);
+    properties_section(page, thing);
+}
+
+fn properties_section(page: &mut Page<'_>, connection: &Subject) {
+    page.heading("Client properties");
+    let reading = page.scene.app.model.resources.of(connection);
+    match (
+        reading.and_then(Reading::last),
+        reading.and_then(Reading::failure),
+    ) {
+        (Some(properties), _) => {
+            for row in &properties.rows {
+                page.figure(row.cell(0).word(), Some(row.cell(1).word().to_owned()));
+            }
+        }
+        (None, Some(failure)) => page.say(Role::Warn, &format!("not known: {failure}")),
+        (None, None) => page.say(Role::Dim, &panes::unasked(&page.scene)),
+    }
 }
 
 fn state_section(page: &mut Page<'_>, row: &ConnectionRow) {

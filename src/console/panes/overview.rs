@@ -23,8 +23,8 @@ use ratatui::layout::Rect;
 const SIDE_BY_SIDE: u16 = 130;
 /// Trouble leaves this many rows to the smallest charts and a few queues, unless the keys are in it.
 const KEPT: u16 = 7;
-/// The smallest chart with a plot.
-const CHART: u16 = 4;
+/// The smallest chart whose plot can be read. With less room, only its figures are shown.
+const CHART: u16 = 6;
 
 pub(crate) static PANE: PaneSpec = PaneSpec {
     pane: Pane {
@@ -121,9 +121,19 @@ fn draw_figures(buf: &mut Buffer, mut area: Rect, scene: &Scene<'_>) {
         queue_rows = 0;
     }
     scene.lacks_rankings.set(queue_rows == 0);
+    let chart_rows = if room - queue_rows < CHART {
+        room.min(1)
+    } else {
+        room - queue_rows
+    };
 
     take_rows(&mut area, top_gap);
-    traffic::draw(buf, take_rows(&mut area, room - queue_rows), scene);
+    traffic::draw(buf, take_rows(&mut area, chart_rows), scene);
+    let queue_rows = if queue_rows == 0 {
+        0
+    } else {
+        room - chart_rows
+    };
     take_rows(&mut area, inner_gap);
     let beside_applications = applications::draw(buf, take_rows(&mut area, queue_rows), scene);
     queues.draw(buf, beside_applications, scene);

@@ -1,14 +1,15 @@
 //! Owns the table of policies: where each applies, on how many queues it is in force, and its
 //! conflicts.
 
-use super::{PaneSpec, aged, say, titled, unanswered};
+use super::{PaneSpec, aged, say, titled, titled_as, unanswered, words_of};
+use crate::details::Page;
 use crate::details::preview::draw_with_table;
 use crate::keys::command::CommandSpec;
 use crate::screen::scene::Scene;
 use crate::state::App;
 use crate::state::focus::Pane;
 use crate::state::list::{Health, Loaded, Value};
-use crate::state::policies::subject;
+use crate::state::policies::{operator_subject, subject};
 use crate::theme::Role;
 use crate::widgets::list::Listing;
 use crate::widgets::paint::{self, Focused};
@@ -18,6 +19,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use rmqtop_forecast::{PolicyUse, Standing};
+use rmqtop_model::Policy;
 use rmqtop_model::text::format;
 use rmqtop_model::{Moment, Resource, Shown, SourceKind, Subject};
 use std::borrow::Cow;
@@ -34,11 +36,14 @@ pub(crate) static PANE: PaneSpec = PaneSpec {
         ),
         hint: "",
         list: &PolicyList,
-        beside: None,
+        beside: Some(&OperatorPolicies),
         runbook: Some("policy-set"),
     },
     draw,
-    detail: |page, thing| page.policy(thing),
+    detail: |page, thing| match page.scene.app.operator_policy(thing) {
+        Some(operator) => operator_detail(page, &operator.policy),
+        None => page.policy(thing),
+    },
 };
 
 #[derive(Debug)]
@@ -113,48 +118,86 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     draw_with_table::<PolicyList>(buf, body, scene, |page, thing| page.policy_preview(thing));
 }
 
-/// Draws the operator policies at the bottom, if there are any; returns the area above.
+#[derive(Debug)]
+pub(crate) struct OperatorPolicies;
+
+#[rustfmt::skip]
+impl Listing for OperatorPolicies {
+    type Row<'a> = Policy;
+
+    const ID: &'static str = "operator-policies";
+    const COLUMNS: &'static [Column<Self>] = &[
+        Column::<Self>::new("policy", "POLICY", 'P', |row| Value::text(row.name.raw()), |row, scene| scene.word(Role::Text, Some(row.name.as_str()))).names(10, 40),
+        Column::<Self>::new("vhost", "VHOST", 'V', |row| Value::text(row.vhost.0.raw()), |row, scene| scene.word(Role::Dim, Some(row.vhost.0.as_str()))).names(5, 20).drops(2),
+        Column::<Self>::new("priority", "PRIO", 'I', |row| row.priority.map_or(Value::Unknown, Value::Signed), |row, scene| vec![scene.figure(row.priority.map(|priority| priority.to_string()))]).figures(4).drops(1),
+        Column::<Self>::new("pattern", "PATTERN", 'T', |row| Value::text(row.pattern.raw()), |row, scene| scene.word(Role::Text, Some(row.pattern.as_str()))).names(7, 40),
+        Column::<Self>::new("definition", "DEFINITION", 'D', |row| Value::text(row.definition.raw()), |row, scene| scene.word(Role::Text, Some(row.definition.as_str()))).sentence(12, 90),
+    ];
+
+    fn rows(app: &App, _at: Moment) -> Cow<'_, [Policy]> {
+        app.model.operator_policies.last().map_or(&[][..], Vec::as_slice).into()
+    }
+
+    fn subject(row: &Policy) -> Subject {
+        operator_subject(row)
+    }
+
+    fn health(_row: &Policy) -> Health {
+        Health::Well
+    }
+
+    fn loaded(app: &App) -> Loaded {
+        Loaded::by(&app.model.operator_policies)
+    }
+
+    fn text(row: &Policy, text: &mut String) {
+        words_of::<Self>(row, text);
+    }
+}
+
+/// Draws the operator policies at the bottom, if there are any or they have the focus; returns the area above.
 fn operators(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
-    let known = scene.app.model.operator_policies.last();
-    let known = known.map_or(&[][..], Vec::as_slice);
-    let wanted = u16::try_from(known.len()).unwrap_or(u16::MAX);
-    // The other policies keep at least half of the pane.
-    let lines = wanted.min((area.height / 2).saturating_sub(2));
-    if lines == 0 {
+    let rows = scene.app.state_of(OperatorPolicies::ID).index().len();
+    if rows == 0 && table::focus::<OperatorPolicies>(scene) == Focused::No {
         return area;
     }
-    let (above, section) = (area.height - lines - 2, lines + 1);
-    let title = vec![
-        paint::title(scene, "Operator policies", Focused::No),
-        scene.span(Role::Dim, format!(" {wanted}")),
-        scene.span(
-            Role::Dim,
-            "  limits on top of the others; rabbitmqctl changes them",
-        ),
-    ];
-    let place = Rect {
-        height: section,
-        ..paint::below(area, above + 1)
-    };
-    let body = paint::section(buf, place, scene, title, Focused::No);
-    for (policy, at) in known.iter().zip(paint::lines(body)) {
-        let (vhost, priority) = (&policy.vhost, policy.priority.unwrap_or(0));
-        let applies = policy.apply_to.as_ref().map_or("all", Shown::as_str);
-        let spans = vec![
-            scene.span_raw(Role::Text, format!("  {}", policy.name)),
-            scene.span_raw(
-                Role::Dim,
-                format!("  vhost {vhost}  priority {priority}  {applies} "),
-            ),
-            scene.span_raw(Role::Text, policy.pattern.to_string()),
-            scene.span_raw(Role::Dim, format!("  {}", policy.definition)),
-        ];
-        paint::fitted(buf, at, scene, spans);
+    // The other policies keep at least half of the pane.
+    let height = u16::try_from(rows + 2)
+        .unwrap_or(u16::MAX)
+        .min(area.height / 2);
+    let above = area.height - height;
+    let note = scene.span(Role::Dim, "  limits on top of the others");
+    let body = titled_as::<OperatorPolicies>(
+        buf,
+        paint::below(area, above),
+        scene,
+        "Operator policies",
+        vec![note],
+    );
+    match unanswered::<OperatorPolicies>(scene) {
+        Some((role, words)) => say(buf, body, scene, role, &words),
+        None if rows == 0 => say(buf, body, scene, Role::Dim, "no operator policies"),
+        None => table::draw::<OperatorPolicies>(buf, body, scene),
     }
     Rect {
-        height: above,
+        height: above.saturating_sub(1),
         ..area
     }
+}
+
+fn operator_detail(page: &mut Page<'_>, policy: &Policy) {
+    page.heading("Operator policy");
+    page.figure("vhost", Some(policy.vhost.to_string()));
+    page.figure("pattern", Some(policy.pattern.to_string()));
+    page.figure(
+        "applies to",
+        policy.apply_to.as_ref().map(ToString::to_string),
+    );
+    page.figure(
+        "priority",
+        policy.priority.map(|priority| priority.to_string()),
+    );
+    page.verbatim(&policy.definition);
 }
 
 /// Why the table may be incomplete.

@@ -60,7 +60,7 @@ impl Listing for Queues {
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("queue", "QUEUE", 'Q', |it| Value::text(it.name.0.raw()), name).names(16, 60),
         Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.vhost.0.raw()), vhost).names(5, 20).drops(1),
-        Column::<Self>::new("type", "TYPE", 'T', |it| kind(it).into(), |it, scene| scene.word(Role::Dim, kind(it))).words(7).drops(6),
+        Column::<Self>::new("type", "TYPE", 'T', |it| kind(it).into(), |it, scene| scene.word(Role::Dim, kind(it))).words(7).drops(2),
         Column::<Self>::new("policy", "POLICY", 'O', |it| policy(it).into(), |it, scene| scene.word(Role::Dim, policy(it))).names(6, 24).drops(8),
         Column::<Self>::new("leader", "LEADER", 'L', |it| it.leader.as_ref().map(NodeName::as_str).into(), leader).names(6, 30).drops(5),
         Column::<Self>::new("replicas", "REPLICAS", 'P', |it| replicas(it).into(), online).words(12).drops(4),

@@ -30,7 +30,7 @@ const NAME_WIDTH: usize = 26;
 pub(super) static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Stream readers",
-        short: "Stream readers",
+        short: "Readers",
         command: CommandSpec::pane(
             Readers::ID,
             &[],

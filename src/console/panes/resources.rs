@@ -1,5 +1,5 @@
-//! Owns the panes of everything that the console only lists: one for each row of the table of resources,
-//! with its columns. These panes have names but no keys.
+//! A plain table for each row of the table of resources, with its columns. `rmqtop list` prints all of them, and the
+//! console has some as panes.
 
 use super::{Listed, PaneSpec, draw_listed, readers};
 use crate::details::Page;
@@ -22,6 +22,7 @@ use rmqtop_model::{
     ResourceSpec, Shape, SourceKind, Subject, VhostName, Well,
 };
 use std::borrow::Cow;
+use strum::EnumCount;
 
 /// The width of a number like `12.3k`.
 const FIGURE: u16 = 6;
@@ -29,6 +30,24 @@ const FIGURE: u16 = 6;
 const TIME: u16 = 16;
 /// The maximum number of columns of a resource.
 const MOST: usize = 9;
+
+pub(super) static TABLES: [PaneSpec; Resource::COUNT] = [
+    Of::<0>::PANE,
+    Of::<1>::PANE,
+    Of::<2>::PANE,
+    Of::<3>::PANE,
+    Of::<4>::PANE,
+    Of::<5>::PANE,
+    Of::<6>::PANE,
+    Of::<7>::PANE,
+    Of::<8>::PANE,
+    Of::<9>::PANE,
+    Of::<10>::PANE,
+    Of::<11>::PANE,
+    Of::<12>::PANE,
+    Of::<13>::PANE,
+    Of::<14>::PANE,
+];
 
 /// The resources in row `R` of the table.
 #[derive(Debug)]
@@ -45,12 +64,17 @@ impl<const R: usize> Of<R> {
     };
 
     /// The pane.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the other titles are short")]
     pub(super) const PANE: PaneSpec = PaneSpec {
         pane: Pane {
             title: Self::SPEC.title,
-            short: Self::SPEC.title,
+            short: match Self::SPEC.kind {
+                Resource::Flags => "Flags",
+                Resource::Deprecated => "Deprecated",
+                _ => Self::SPEC.title,
+            },
             command: CommandSpec::pane(Self::SPEC.name, Self::KEYS, Self::SPEC.doc),
-            hint: "this list is read-only; <details> shows every field, <save> saves the rows",
+            hint: "",
             list: &Self,
             beside: None,
             runbook: None,
@@ -169,6 +193,9 @@ impl<const R: usize> Listing for Of<R> {
     const ID: &'static str = Self::SPEC.name;
     const COLUMNS: &'static [Column<Self>] = Self::ALL.split_at(Self::SPEC.fields.len()).0;
 
+    // The scope is chosen among them.
+    const IGNORES_SCOPE: bool = matches!(Self::SPEC.kind, Resource::Vhosts);
+
     const ASKS: &'static [SourceKind] = if matches!(Self::SPEC.kind, Resource::Consumers) {
         &[SourceKind::Subscriptions]
     } else if matches!(Self::SPEC.kind, Resource::Streams) {
@@ -211,7 +238,7 @@ impl<const R: usize> Listing for Of<R> {
     }
 }
 
-fn reading<const R: usize>(app: &App) -> Option<&Reading<ResourcePage>> {
+pub(super) fn reading<const R: usize>(app: &App) -> Option<&Reading<ResourcePage>> {
     let kind = Of::<R>::SPEC.kind;
     app.model.resources.of(&Subject::Resources(kind))
 }
@@ -225,7 +252,7 @@ fn hidden(spec: &ResourceSpec, scene: &Scene<'_>) -> Option<Span<'static>> {
     (is_in_vhost && !is_all && queues.may_hide()).then(|| scene.span(Role::Unknown, words))
 }
 
-fn draw<const R: usize>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
+pub(super) fn draw<const R: usize>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let nothing = Reading::default();
     let list = Listed {
         page: reading::<R>(scene.app).unwrap_or(&nothing),

@@ -278,7 +278,12 @@ impl App {
             .map(Subject::Vhost)
             .or(thing)
             .or(previewed)
-            .or_else(|| self.pane().list.about(self));
+            .or_else(|| {
+                self.pane()
+                    .lists()
+                    .filter_map(|list| list.about(self))
+                    .last()
+            });
         if thing == self.asked.thing {
             return None;
         }

@@ -5,6 +5,7 @@ use super::fetched_messages::MESSAGES;
 use crate::dialogs::form::Form;
 use crate::keys::availability::{Availability, PAUSED};
 use crate::state::App;
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::{Mode, Moment, NodeName, Ordered, Subject};
 use rmqtop_runbooks::conditions::rights;
 use rmqtop_runbooks::{Action, Asking, Fault, Group, Harm, Runbook, RunbookSpec, planner};
@@ -67,6 +68,8 @@ impl App {
             looked: self.looked.as_deref().filter(|_| has_messages),
             marks: &self.list_state().marked,
             marked: if nodes.len() > 1 { nodes } else { Vec::new() },
+            scope: self.scope.as_ref(),
+            policy_layer: PolicyLayer::Ordinary,
             now: self.shown_at(now),
         }
     }

@@ -5,10 +5,11 @@ use crate::state::App;
 use rmqtop_forecast::routing::route_trace::{DEFAULT_EXCHANGE, exchange_label};
 use rmqtop_model::messages::{SHOWN, pairs};
 use rmqtop_model::{Body, Message, Moment, Resource, Shown, Subject, VhostName};
+use rmqtop_model::{Membership, QueueGroup};
 use rmqtop_runbooks::planner::route_spec;
 use rmqtop_runbooks::{Group, Runbook, RunbookSpec};
 
-type Presets = Vec<(&'static str, String)>;
+pub(crate) type Presets = Vec<(&'static str, String)>;
 
 /// The headers that the broker adds.
 const ADDED: [&str; 5] = [
@@ -93,9 +94,40 @@ fn message_presets(message: &Message) -> Presets {
     ]
 }
 
+/// A shovel starts at the selected queue, and a policy at the selected family of queues.
+fn of_queues(spec: &RunbookSpec, thing: &Subject) -> Option<Presets> {
+    let (vhost, answer) = match (spec.runbook()?, thing) {
+        (Runbook::ShovelSet, Subject::Queue { vhost, name }) => {
+            (vhost, ("from", name.0.raw().to_owned()))
+        }
+        (
+            Runbook::PolicySet,
+            Subject::QueueGroup(QueueGroup(Membership::Family(vhost, family))),
+        ) => {
+            let parts: Vec<String> = family.raw().split('*').map(regex_syntax::escape).collect();
+            (vhost, ("pattern", format!("^{}$", parts.join(".*"))))
+        }
+        _ => return None,
+    };
+    Some(vec![("vhost", vhost.0.raw().to_owned()), answer])
+}
+
 impl App {
     /// The first answers of a form, by the keys of its arguments.
     pub(crate) fn presets(&self, spec: &RunbookSpec, now: Moment) -> Presets {
+        if let Some(subject) = self.chosen(now).first() {
+            let thing = if let Subject::Finding { about, .. } = subject {
+                about
+            } else {
+                subject
+            };
+            if let Some(presets) = self
+                .object_presets(spec, thing)
+                .or_else(|| of_queues(spec, thing))
+            {
+                return presets;
+            }
+        }
         let takes_them =
             matches!(spec.group, Group::Routes | Group::Access) || spec == route_spec();
         let Some(subject) = self.chosen(now).into_iter().next().filter(|_| takes_them) else {

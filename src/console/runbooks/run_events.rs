@@ -110,6 +110,7 @@ impl App {
             self.forget_taken_messages(id);
             self.await_counts(id, now);
             self.unmark_done(id);
+            self.select_created(id);
             if self.runs.get(id).is_some_and(Run::has_sent) {
                 self.asked.changed_at = Some(now);
             }

@@ -2,14 +2,12 @@
 //! the tabs. The cluster's own colour is always visible.
 
 use super::scene::Scene;
-use crate::panes::ALL_PANES;
+use super::tab_bar;
 use crate::polling::refresh_rate::OLDEST_FRAME;
-use crate::state::App;
-use crate::state::focus::Pane;
 use crate::state::list::Faults;
 use crate::theme::Role;
 use crate::widgets::glyphs::{Charset, Glyph};
-use crate::widgets::{paint, words};
+use crate::widgets::{paint, text, words};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;
@@ -17,7 +15,6 @@ use ratatui::text::Span;
 use rmqtop_diagnosis::Severity;
 use rmqtop_model::text::format;
 use rmqtop_model::{BalancerState, Mode, NodeState, VipVerdict};
-use std::ops::Range;
 
 /// Draws the header.
 pub(crate) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
@@ -29,6 +26,17 @@ pub(crate) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         Span::raw(" "),
         Span::styled(format!(" {} ", scene.app.setup.cluster), badge),
     ];
+    if let Some(scope) = &scene.app.scope {
+        let name = text::cut_middle(
+            scope.0.as_str(),
+            usize::from(area.width / 4),
+            scene.theme.sign(Glyph::Ellipsis),
+        );
+        left.push(Span::styled(
+            format!(" vhost {name}"),
+            scene.bold(Role::Accent),
+        ));
+    }
     for part in parts(scene) {
         let wanted = paint::spans_width(&left) + 2 + paint::spans_width(&part.spans);
         if part.weight == Weight::Dispensable && wanted + part.reserve > room {
@@ -43,13 +51,13 @@ pub(crate) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
     paint::left(buf, first, left);
     paint::right(buf, first, clock);
-    draw_tabs(buf, paint::line(area, 1), scene);
     let sign = scene
         .theme
         .sign(Glyph::Rule)
         .repeat(usize::from(area.width));
     paint::left(buf, paint::line(area, 2), vec![Span::styled(sign, rule)]);
-    draw_scenario(buf, paint::line(area, 2), scene);
+    let free = tab_bar::draw(buf, paint::below(area, 1), scene);
+    draw_scenario(buf, free, scene);
 }
 
 /// Names the demo's scenario, unless the footer may need that place for a filter.
@@ -70,7 +78,9 @@ fn draw_scenario(buf: &mut Buffer, row: Rect, scene: &Scene<'_>) {
             scene.span(Role::Accent, scene.app.with_keys("<palette>demo")),
             scene.span(Role::Dim, " plays another "),
         ];
-        paint::right(buf, row, hint);
+        if paint::spans_width(&hint) < row.width {
+            paint::right(buf, row, hint);
+        }
     }
 }
 
@@ -368,112 +378,4 @@ fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
         scene.span(role, words),
         Span::raw(" "),
     ]
-}
-
-const TAB_GAP: u16 = 2;
-
-/// A tab and its place on the line.
-struct Tab {
-    pane: &'static Pane,
-    columns: Range<u16>,
-}
-
-/// The tabs on a line of this width: as many as fit, each with the title of its pane.
-fn tabs(width: u16, app: &App) -> Vec<Tab> {
-    let open = app.pane();
-    let mut panes: Vec<&'static Pane> = ALL_PANES
-        .iter()
-        .map(|spec| &spec.pane)
-        .filter(|pane| app.has_tab(pane))
-        .collect();
-    let needed = |panes: &[&Pane]| -> u16 {
-        panes
-            .iter()
-            .map(|pane| TAB_GAP + columns(pane.key()) + 1 + columns(pane.title))
-            .sum()
-    };
-    let room = if needed(&panes) <= width {
-        width
-    } else {
-        width.saturating_sub(columns(MORE_TABS) + 2)
-    };
-    for name in SPARED_TABS {
-        if needed(&panes) > room {
-            panes.retain(|pane| pane.name() != name || *pane == open);
-        }
-    }
-    let mut end = 0;
-    let tabs = panes.into_iter().map(|pane| {
-        let start = if end == 0 { 1 } else { end + TAB_GAP };
-        end = start + columns(pane.key()) + 1 + columns(pane.title);
-        Tab {
-            pane,
-            columns: start..end,
-        }
-    });
-    tabs.collect()
-}
-
-/// The tabs that a narrow screen leaves out, in this order. Their keys still work.
-const SPARED_TABS: [&str; 10] = [
-    "runs",
-    "hosts",
-    "vip",
-    "policies",
-    "haproxy",
-    "timeline",
-    "connections",
-    "applications",
-    "usage",
-    "nodes",
-];
-const MORE_TABS: &str = "? more";
-
-fn columns(text: &str) -> u16 {
-    u16::try_from(text.len()).unwrap_or(u16::MAX)
-}
-
-fn draw_tabs(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
-    let open = scene.app.pane();
-    let tabs = tabs(area.width, scene.app);
-    if tabs.len()
-        < ALL_PANES
-            .iter()
-            .filter(|spec| scene.app.has_tab(&spec.pane))
-            .count()
-    {
-        paint::right(
-            buf,
-            area,
-            vec![scene.span(Role::Dim, format!("{MORE_TABS} "))],
-        );
-    }
-    for tab in tabs {
-        let (key, title) = if tab.pane == open {
-            let style = scene.bold(Role::Accent);
-            (style, style.add_modifier(Modifier::UNDERLINED))
-        } else {
-            (scene.style(Role::Dim), scene.style(Role::Text))
-        };
-        let x = area.x + tab.columns.start;
-        let room = Rect {
-            x,
-            width: area.right().saturating_sub(x),
-            ..area
-        };
-        let spans = vec![
-            Span::styled(tab.pane.key(), key),
-            Span::styled(" ", key),
-            Span::styled(tab.pane.title, title),
-        ];
-        paint::left(buf, room, spans);
-    }
-}
-
-/// The tab at this position of the screen, for the mouse.
-pub(crate) fn tab_at(app: &App, column: u16, row: u16) -> Option<&'static Pane> {
-    let (width, _) = app.size();
-    let mut tabs = tabs(width, app).into_iter().filter(|_| row == 1);
-    let hit = tabs.find(|tab| tab.columns.contains(&column))?;
-    Some(hit.pane)
 }

@@ -44,6 +44,8 @@ pub enum Effect {
     Keep(Views),
     /// Suspend the console and return to the shell until the shell resumes it.
     Suspend,
+    /// Open the operator's editor on this text, or on what it wrote last.
+    EditBody(Option<String>),
     /// Re-read what `action` depends on and plan it; answered by `Msg::Planned`.
     Plan {
         /// Returned with the answer.
@@ -144,6 +146,7 @@ impl Effect {
             | Self::Copy(_)
             | Self::Save(_)
             | Self::Keep(_)
+            | Self::EditBody(_)
             | Self::Suspend => true,
             Self::Procedure(order) => matches!(order, Order::Outline { .. } | Order::Review(_)),
             Self::Plan { .. }

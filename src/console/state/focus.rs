@@ -4,6 +4,7 @@
 use super::App;
 use super::list::List;
 use crate::keys::command::{COMMANDS, CommandSpec};
+use crate::panes::tabs::MERGED;
 use rmqtop_diagnosis::Finding;
 use rmqtop_model::{Moment, NodeName, Shown, Subject};
 
@@ -12,7 +13,7 @@ use rmqtop_model::{Moment, NodeName, Shown, Subject};
 pub struct Pane {
     /// Its title.
     pub title: &'static str,
-    /// The short tab title, used when the full titles do not all fit.
+    /// Its title among the panes of its tab.
     pub short: &'static str,
     /// The command that opens it, with its name, its key and its sentence in the help.
     pub command: CommandSpec,
@@ -64,7 +65,9 @@ impl Panes {
     /// Every command, in the order of the help: those that open a pane first.
     pub fn commands(&self) -> impl Iterator<Item = &'static CommandSpec> {
         let opening = self.all.iter().map(|pane| &pane.command);
-        opening.chain(COMMANDS)
+        opening
+            .chain(MERGED.iter().map(|(command, _)| command))
+            .chain(COMMANDS)
     }
 
     /// The lists of all panes.

@@ -13,6 +13,9 @@ use std::time::Duration;
 /// How often the samples of a long chart are read.
 const REFRESH: Duration = Duration::from_secs(60);
 
+/// In minutes.
+const SHORT_SPAN: u32 = 15;
+
 /// The answer to `Effect::Samples`.
 #[derive(Debug, Clone)]
 pub struct Sampled {
@@ -106,21 +109,39 @@ impl App {
         self.say(Tone::Plain, words, now);
     }
 
+    /// The span for which the charts of `thing` need the brokers' samples. The console keeps none of a virtual host.
+    pub(crate) fn chart_minutes(&self, thing: Option<&Subject>) -> Option<u32> {
+        self.earlier
+            .minutes
+            .or(matches!(thing, Some(Subject::Vhost(_))).then_some(SHORT_SPAN))
+    }
+
     /// Asks for the samples of the long chart that is on screen.
     pub(crate) fn ask_for_samples(&mut self, now: Moment) -> Option<Effect> {
-        let minutes = self.earlier.minutes.filter(|_| self.frozen.is_none())?;
+        let queue = self
+            .opened()
+            .filter(|thing| matches!(thing, Subject::Queue { .. }));
+        let is_for_overview = queue.is_none();
+        let thing = queue.or_else(|| self.scope.clone().map(Subject::Vhost));
+        let minutes = self
+            .chart_minutes(thing.as_ref())
+            .filter(|_| self.frozen.is_none())?;
         let query = SampleQuery {
-            queue: self
-                .opened()
-                .filter(|thing| matches!(thing, Subject::Queue { .. })),
+            queue: thing,
             minutes,
+        };
+        // These are the only figures of a virtual host's short chart.
+        let pause = if minutes == SHORT_SPAN {
+            REFRESH / 3
+        } else {
+            REFRESH
         };
         let is_fresh = self
             .earlier
             .asked
             .as_ref()
-            .is_some_and(|(asked, at)| *asked == query && now.since(*at) < REFRESH);
-        if is_fresh || (query.queue.is_none() && self.pane() != self.panes.home) {
+            .is_some_and(|(asked, at)| *asked == query && now.since(*at) < pause);
+        if is_fresh || (is_for_overview && self.pane() != self.panes.home) {
             return None;
         }
         self.earlier.asked = Some((query.clone(), now));

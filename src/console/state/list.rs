@@ -15,6 +15,7 @@ use super::App;
 use filter::kept;
 use growth::Growth;
 use jiff::Timestamp;
+use rmqtop_model::VhostName;
 use rmqtop_model::{Moment, Reading, SourceKind, Subject};
 use sorting::sort;
 use std::borrow::Cow;
@@ -95,6 +96,14 @@ pub trait Rows {
     fn values(&self, column: &str) -> Vec<Value<'_>>;
     /// The values of a row, in the order of the columns.
     fn cells(&self, row: usize) -> Vec<Value<'_>>;
+    /// The virtual host of a row, if the list has a column for that.
+    fn vhost(&self, _row: usize) -> Option<Cow<'_, str>> {
+        None
+    }
+    /// Whether a row is shown while the console is confined to one virtual host.
+    fn is_in_scope(&self, _row: usize) -> bool {
+        true
+    }
     /// Whether each row passes this filter, or why it is invalid; `None` unless the list has its own kind of filter.
     fn matching(&self, _filter: &str, _at: Moment) -> Option<Result<Vec<bool>, String>> {
         None
@@ -344,12 +353,25 @@ impl ListState {
         rows.subject(*self.index.get(self.selected())?)
     }
 
+    /// The virtual host of the selected row.
+    pub(crate) fn vhost(&self, rows: &dyn Rows) -> Option<VhostName> {
+        Some(VhostName::new(
+            &rows.vhost(*self.index.get(self.selected())?)?,
+        ))
+    }
+
     /// Moves the cursor to this entry of the index.
     pub(crate) fn select(&mut self, place: usize, rows: &dyn Rows) {
         self.place = place;
         self.in_view = self.in_view.max(place + 1);
         let row = self.index.get(place).copied();
         self.cursor = row.and_then(|row| Some((rows.subject(row)?, row)));
+    }
+
+    /// Moves the cursor to `subject`, as soon as that is listed.
+    pub(crate) fn await_row(&mut self, subject: Subject) {
+        self.cursor = Some((subject, 0));
+        self.forget_index();
     }
 
     /// Sorts by this column, or reverses the direction if the list is already sorted by it.
@@ -391,6 +413,9 @@ impl ListState {
         let before = self.before();
         let rows = list.open(app, at);
         (self.index, self.fault) = kept(list, &*rows, &self.choice, &app.setup.zone, at);
+        if app.scope.is_some() {
+            self.index.retain(|row| rows.is_in_scope(*row));
+        }
         if let Some(sorting) = self.choice.sorting {
             sort(&mut self.index, rows.values(sorting.column), sorting.order);
         }
@@ -403,6 +428,14 @@ impl ListState {
             .as_ref()
             .is_some_and(|(_, choice)| choice.filter != self.choice.filter)
         {
+            if self
+                .cursor
+                .as_ref()
+                .is_some_and(|(subject, _)| self.subject(&*rows).as_ref() != Some(subject))
+            {
+                // The filter has hidden the selected row.
+                self.place = 0;
+            }
             self.select_exact_match(&*rows);
         }
         self.hidden_marks = if self.marked.is_empty() {

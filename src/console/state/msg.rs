@@ -53,6 +53,8 @@ pub enum Msg {
     Ticked,
     /// The process runs again after it was suspended.
     Continued,
+    /// The answer to `Effect::EditBody`: the path of the file, or what went wrong.
+    BodyEdited(Result<String, String>),
     /// A tick, with the observations that could wait for it.
     Gathered(Vec<Observation>),
     /// The answer to `Effect::Glance`.

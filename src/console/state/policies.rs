@@ -9,9 +9,11 @@ use crate::dialogs::confirm::Purpose;
 use crate::dialogs::form::Form;
 use crate::keys::availability::Availability;
 use crokey::{KeyCombination, key};
+use rmqtop_forecast::Standing;
 use rmqtop_forecast::policies::usage;
 use rmqtop_forecast::{KeptKeys, Policies, PolicyUse, Safeguards};
 use rmqtop_model::{Moment, PolicyName, QueueRow, Reading, Resource, Subject, Support, VhostName};
+use rmqtop_model::{Policy, PolicyLayer, PolicyRule, Shown};
 use rmqtop_runbooks::{Action, Asking, Consent, Group, RunEvent, RunEventKind, Runbook};
 use std::collections::BTreeSet;
 
@@ -65,13 +67,20 @@ impl App {
         }
     }
 
-    /// Policies are polled once a minute outside their pane: after a run that changed them they are requested at once.
+    /// Definitions are polled rarely, so they are requested at once after a run that has changed some.
     pub(crate) fn after(&self, event: &RunEvent) -> Vec<Effect> {
         let has_ended = matches!(event.what, RunEventKind::Ended { .. });
-        let run = self.runs.get(&event.run);
-        let is_about_policies =
-            run.is_some_and(|run| run.record.plan.action.spec().group == Group::Policies);
-        if has_ended && is_about_policies && self.frozen.is_none() {
+        let group = self
+            .runs
+            .get(&event.run)
+            .map(|run| run.record.plan.action.spec().group);
+        let defines = matches!(
+            group,
+            Some(
+                Group::Policies | Group::Links | Group::Access | Group::Routes | Group::Definitions
+            )
+        );
+        if has_ended && defines && self.frozen.is_none() {
             vec![Effect::PollNow]
         } else {
             Vec::new()
@@ -96,10 +105,11 @@ impl App {
     }
 
     /// Opens a blank editor, for the virtual host of the selected policy.
-    pub(crate) fn new_policy(&mut self, now: Moment) -> Vec<Effect> {
+    pub(crate) fn new_policy(&mut self, policy_layer: PolicyLayer, now: Moment) -> Vec<Effect> {
         let marks = BTreeSet::new();
         let mut asking = Asking {
             marks: &marks,
+            policy_layer,
             ..self.asking(None, now)
         };
         let vhost = asking
@@ -111,7 +121,14 @@ impl App {
     }
 
     fn editor_of_selected(&self, now: Moment) -> Result<Form, NotEditable> {
+        let operator = self
+            .selected(now)
+            .and_then(|thing| self.operator_policy(&thing));
         let mut asking = self.asking(None, now);
+        if let Some(policy) = &operator {
+            asking.policy = Some(policy);
+            asking.policy_layer = PolicyLayer::Operator;
+        }
         let Some(&queue) = asking.queues.first() else {
             return self.editor(&asking, &[]);
         };
@@ -178,10 +195,15 @@ impl App {
             .map_or(&[][..], |page| page.rows.as_slice());
         let safeguards = |vhost| Safeguards::new(&self.model, vhost, rows, now);
         self.kept_keys = match &self.last_planned {
-            Some(Action::PolicySet { rule }) => safeguards(&rule.vhost).after_setting(rule).kept,
-            Some(Action::PolicyClear { vhost, name }) => {
-                safeguards(vhost).after_clearing(name).kept
-            }
+            Some(Action::PolicySet {
+                rule,
+                operator: None,
+            }) => safeguards(&rule.vhost).after_setting(rule).kept,
+            Some(Action::PolicyClear {
+                vhost,
+                name,
+                operator: None,
+            }) => safeguards(vhost).after_clearing(name).kept,
             _ => None,
         };
     }
@@ -219,7 +241,27 @@ impl App {
             form.define(&rule);
         }
         self.look_again(now);
-        self.ask_for_plan(Action::PolicySet { rule }, Consent::Withheld, now)
+        self.ask_for_plan(
+            Action::PolicySet {
+                rule,
+                operator: None,
+            },
+            Consent::Withheld,
+            now,
+        )
+    }
+
+    /// The operator policy that `thing` names. Its use is not worked out.
+    pub(crate) fn operator_policy(&self, thing: &Subject) -> Option<PolicyUse> {
+        let mut all = self.model.operator_policies.last()?.iter();
+        let policy = all.find(|policy| operator_subject(policy) == *thing)?;
+        Some(PolicyUse {
+            policy: policy.clone(),
+            rule: PolicyRule::of(policy),
+            matching: None,
+            in_force: 0,
+            standing: Standing::Well,
+        })
     }
 
     /// The policy that `subject` names.
@@ -238,5 +280,12 @@ pub(crate) fn subject(vhost: &VhostName, name: &PolicyName) -> Subject {
     Subject::Policy {
         vhost: vhost.clone(),
         name: name.clone(),
+    }
+}
+
+pub(crate) fn operator_subject(policy: &Policy) -> Subject {
+    Subject::Resource {
+        kind: Resource::OperatorPolicies,
+        name: Shown::new(&format!("{} {}", policy.name.raw(), policy.vhost.0.raw())),
     }
 }

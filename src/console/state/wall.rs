@@ -2,7 +2,7 @@
 
 use super::App;
 use super::focus::Pane;
-use rmqtop_model::{Access, Moment};
+use rmqtop_model::Moment;
 use std::time::Duration;
 
 /// The state of the pane rotation.
@@ -20,19 +20,11 @@ impl Wall {
 }
 
 impl App {
-    /// Whether a pane is among the tabs. One about a part that the cluster does not have is left out
-    /// unless it is open; its key still works.
-    pub(crate) fn has_tab(&self, pane: &Pane) -> bool {
-        let inventory = &self.model.inventory;
-        let has_part = match pane.name() {
-            "haproxy" => inventory.balancers().next().is_some(),
-            "vip" => !inventory.vips.is_empty() || inventory.vrrp_hosts().next().is_some(),
-            "hosts" => inventory.hosts.iter().any(|it| it.access != Access::None),
-            _ => true,
-        };
+    /// Whether the wall screen shows a pane: one with a key, unless it is only a list of definitions.
+    fn is_on_wall(&self, pane: &Pane) -> bool {
         !pane.key().is_empty()
-            && !matches!(pane.name(), "channels" | "exchanges")
-            && (has_part || pane == self.pane())
+            && !matches!(pane.name(), "channels" | "exchanges" | "links" | "users")
+            && (self.has_part_for(pane) || pane == self.pane())
     }
 
     /// A key press keeps the current pane for one more turn.
@@ -51,7 +43,7 @@ impl App {
             wall.since = Some(now);
             let panes = self.panes.all.iter().copied();
             let later = panes.clone().skip_while(|it| *it != self.trail.current());
-            let next = later.skip(1).chain(panes).find(|it| self.has_tab(it));
+            let next = later.skip(1).chain(panes).find(|it| self.is_on_wall(it));
             if let Some(next) = next {
                 self.trail.turn_to(next);
             }

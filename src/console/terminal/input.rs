@@ -2,7 +2,7 @@
 //! as held.
 
 use crate::screen::Drawn;
-use crate::screen::header::tab_at;
+use crate::screen::tab_bar::tab_at;
 use crate::state::App;
 use crate::state::msg::{KeyPress, Msg, Stroke, Turn};
 use crokey::{KeyCombination, OneToThree};
@@ -184,11 +184,11 @@ mod tests {
         assert_eq!(click(&app, 3, 1), Some("overview"));
         assert_eq!(click(&app, 16, 1), Some("nodes"));
         assert_eq!(click(&app, 3, 5), None);
-        // Only two tabs fit here.
+        // The tabs have no keys here.
         let (width, height) = (40, 20);
         app.update(Msg::Resized { width, height }, Moment::ORIGIN);
         assert_eq!(click(&app, 3, 1), Some("overview"));
         assert_eq!(click(&app, 14, 1), Some("nodes"));
-        assert_eq!(click(&app, 30, 1), None);
+        assert_eq!(click(&app, 30, 1), Some("connections"));
     }
 }

@@ -106,7 +106,7 @@ impl Command for Titles {
 }
 
 /// Switches the terminal to what the console needs.
-fn take(title: &str) -> anyhow::Result<()> {
+pub(super) fn take(title: &str) -> anyhow::Result<()> {
     ENTERED.store(true, Ordering::SeqCst);
     enable_raw_mode().context("switch the terminal to raw mode")?;
     crossterm::execute!(
@@ -160,7 +160,7 @@ pub(crate) async fn suspend(title: &str) -> anyhow::Result<()> {
 
 /// Restores the terminal, once. Each part is undone even if another one fails: there is nobody left
 /// to report to.
-fn leave() {
+pub(super) fn leave() {
     if !ENTERED.swap(false, Ordering::SeqCst) {
         return;
     }

@@ -1,6 +1,7 @@
 //! Owns the loop: wait for anything, apply all that is queued, draw once, and carry out effects.
 //! Decides nothing about the screen: `App::update` does.
 
+use super::editor::BodyFile;
 use super::{Backend, Reply, input, modes, title};
 use crate::dialogs::Modal;
 use crate::screen::{self, Drawn};
@@ -95,7 +96,9 @@ pub struct Runtime<T: ratatui::backend::Backend> {
     answers: (mpsc::Sender<Msg>, mpsc::Receiver<Msg>),
     /// The earliest time for a frame that may wait.
     next_frame: Instant,
-    suspends: bool,
+    /// An effect that needs the terminal, and waits for the loop.
+    handover: Option<Effect>,
+    body_file: BodyFile,
     copy_folder_asked: Option<Instant>,
     /// The observations that wait for the next tick.
     gathered: Vec<Observation>,
@@ -122,7 +125,8 @@ where
             backend,
             answers: mpsc::channel(256),
             next_frame: Instant::now(),
-            suspends: false,
+            handover: None,
+            body_file: BodyFile::default(),
             copy_folder_asked: None,
             gathered: Vec::new(),
         }
@@ -162,6 +166,29 @@ where
         }
         self.app.settle(self.drawn.fit);
         self.next_frame = Instant::now() + FRAME;
+        Ok(())
+    }
+
+    /// Gives the terminal to the shell or the editor, if a key has asked for that, and takes it back.
+    async fn hand_over_terminal(&mut self) -> anyhow::Result<()> {
+        let Some(effect) = self.handover.take() else {
+            return Ok(());
+        };
+        let title = title(&self.app.setup);
+        let msg = if let Effect::EditBody(text) = effect {
+            let edited = self
+                .body_file
+                .edit(text, self.backend.editor_shell(), &title)
+                .await;
+            Msg::BodyEdited(edited.map_err(|error| format!("{error:#}")))
+        } else {
+            modes::suspend(&title).await?;
+            Msg::Continued
+        };
+        // The alternate screen is empty again: the next frame is drawn whole. `clear` would
+        // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
+        self.terminal.swap_buffers();
+        let _goes_on = self.apply(msg);
         Ok(())
     }
 
@@ -218,13 +245,7 @@ where
                 Continue(redraw) => redraw,
                 Break(leaving) => return Ok(leaving),
             };
-            if std::mem::take(&mut self.suspends) {
-                modes::suspend(&title(&self.app.setup)).await?;
-                // The alternate screen is empty again: the next frame is drawn whole. `clear` would
-                // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
-                self.terminal.swap_buffers();
-                let _goes_on = self.apply(Msg::Continued);
-            }
+            self.hand_over_terminal().await?;
             if redraw == Redraw::AtOnce {
                 due = self.draw_when_due(urgency)?;
             } else if self.app.redraws_only_on_polls() {
@@ -306,7 +327,7 @@ where
         match effect {
             Effect::Quit(leaving) => return Break(leaving),
             Effect::Bell => modes::ring(),
-            Effect::Suspend => self.suspends = true,
+            Effect::Suspend | Effect::EditBody(_) => self.handover = Some(effect),
             _ => match self.backend.perform(effect, &self.app) {
                 Reply::None => {}
                 Reply::Now(msg) => return self.apply(*msg),

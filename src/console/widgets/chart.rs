@@ -325,7 +325,7 @@ pub(crate) fn lengthened(
     queue: Option<&Subject>,
     mut charts: [Chart; 2],
 ) -> [Chart; 2] {
-    let Some(minutes) = scene.app.earlier.minutes else {
+    let Some(minutes) = scene.app.chart_minutes(queue) else {
         return charts;
     };
     let minutes = if queue.is_some() {

@@ -23,6 +23,8 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     const ASKS: &'static [SourceKind] = &[];
     /// The pane that `enter` opens from a row's details, showing the related items.
     const LEADS_TO: Option<&'static str> = None;
+    /// Whether it shows all its rows even while the console is confined to one virtual host.
+    const IGNORES_SCOPE: bool = false;
     /// Where new rows appear.
     const GROWTH: Growth = Growth::Anywhere;
     /// Its columns, from left to right; none if the pane draws its rows itself.
@@ -215,6 +217,28 @@ impl<L: Listing> Rows for Opened<'_, L> {
                 })
                 .collect()
         })
+    }
+
+    fn vhost(&self, row: usize) -> Option<Cow<'_, str>> {
+        let column = L::COLUMNS.iter().find(|column| column.id == "vhost")?;
+        if let Value::Text(name) = (column.value)(self.0.get(row)?) {
+            Some(name)
+        } else {
+            None
+        }
+    }
+
+    fn is_in_scope(&self, row: usize) -> bool {
+        let app = self.1;
+        let Some(scope) = app.scope.as_ref().filter(|_| !L::IGNORES_SCOPE) else {
+            return true;
+        };
+        match self.vhost(row) {
+            Some(name) => name == scope.0.raw() || name == scope.0.as_str(),
+            None => self
+                .subject(row)
+                .is_none_or(|thing| app.is_in_scope(&thing)),
+        }
     }
 
     fn matching(&self, filter: &str, at: Moment) -> Option<Result<Vec<bool>, String>> {

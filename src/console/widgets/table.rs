@@ -14,6 +14,7 @@ use crate::details::navigation;
 use crate::screen;
 use crate::screen::scene::Scene;
 use crate::state::App;
+use crate::state::list::Faults;
 use crate::state::list::growth::Growth;
 use crate::state::list::{Heading, ListChoice, Order, Sorting, Value};
 use crate::theme::Role;
@@ -171,12 +172,14 @@ pub(crate) fn around<L: Listing>(app: &App) -> impl Iterator<Item = usize> {
         .copied()
 }
 
-/// The text to show when the operator's filters hide all `things`.
+/// The text to show when the operator's filters, or the scope, hide all `things`.
 pub(crate) fn none_left(things: &str, choice: &ListChoice) -> String {
-    if choice.filter.is_empty() {
+    if !choice.filter.is_empty() {
+        format!("no {things} match the filter")
+    } else if choice.faults == Faults::Only {
         format!("no {things} with a fault")
     } else {
-        format!("no {things} match the filter")
+        format!("no {things} in this virtual host; :all shows all")
     }
 }
 

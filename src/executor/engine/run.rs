@@ -281,7 +281,7 @@ impl Task {
         let loss_check = new_queues.as_ref().map(|check| check as &dyn LossCheck);
         let setting = Setting {
             model: &model,
-            observer: &mut FleetObserver::for_plan(Arc::clone(&engine.fleet), &record.plan),
+            observer: &mut FleetObserver::for_plan(&engine, &record.plan),
             links: &link::with_other_nodes(&engine.cluster, &engine.links),
             audit: &mut journal,
             lock: &lock,

@@ -126,6 +126,14 @@ impl Engine {
                 Fact::MessageFile(path) => {
                     model.message_file = Some(local_files::message_file(path).await);
                 }
+                Fact::Target {
+                    cluster,
+                    vhost,
+                    queues,
+                } => {
+                    let receiving = Action::receiving(vhost, queues);
+                    model.target = Some(self.gather_target(cluster.as_deref(), receiving).await);
+                }
                 Fact::NewStatistics => {}
             }
         }
@@ -197,6 +205,7 @@ fn source_of(fact: &Fact) -> Option<SourceKind> {
         | Fact::MessageFile(_)
         | Fact::Declarations(_)
         | Fact::Migration(_)
+        | Fact::Target { .. }
         | Fact::NewStatistics => None,
     }
 }

@@ -19,7 +19,7 @@ impl Engine {
         let mut saved = self.read_export(&self.locate(from.raw())?, vhost)?;
         if let Some(run) = undone {
             let record = self.past_run(run).await.map_err(|why| why.to_string())?;
-            undo::keep_deleted(&mut saved.definitions, &record.plan);
+            undo::keep_deleted(&mut saved, &record.plan);
         }
         Ok(saved)
     }
@@ -62,6 +62,7 @@ impl Engine {
         let state = self.state.open();
         Ok(SavedDefinitions {
             is_own: state.is_ok_and(|it| path.starts_with(it.definitions())),
+            is_earlier_link: false,
             path: path.to_string_lossy().into_owned(),
             digest: digest(&text),
             definitions,

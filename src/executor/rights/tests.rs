@@ -156,11 +156,11 @@ fn watching_and_changing_need_different_tags() {
         said(&model, &Logins::new(), &[], ask)
     };
     let (there, missing) = (State::There, State::Missing);
-    assert_eq!(states(Ok(&["monitoring"])), (there, vec![missing, missing]));
+    assert_eq!(states(Ok(&["monitoring"])), (there, vec![missing; 3]));
     let both: &[&str] = &["monitoring", "policymaker"];
-    assert_eq!(states(Ok(both)), (there, vec![there, missing]));
-    assert_eq!(states(Ok(&["administrator"])), (there, vec![there, there]));
-    let silent = (State::Unknown, vec![State::Unknown, State::Unknown]);
+    assert_eq!(states(Ok(both)), (there, vec![there, missing, missing]));
+    assert_eq!(states(Ok(&["administrator"])), (there, vec![there; 3]));
+    let silent = (State::Unknown, vec![State::Unknown; 3]);
     assert_eq!(states(Err(FailureKind::Timeout)), silent);
 }
 

@@ -71,10 +71,17 @@ impl Run<'_> {
             LOOK_LIMIT
         };
         let stopped = self.stopped();
+        let observer = &mut *self.setting.observer;
+        let looking = async {
+            if let Some((cluster, needs)) = &needs.target {
+                model.target = Some(observer.look_at_target(cluster, needs).await);
+            }
+            observer.look(needs).await
+        };
         let observations = tokio::select! {
             biased;
             () = stopped => return None,
-            seen = timeout(limit, self.setting.observer.look(needs)) => seen.unwrap_or_default(),
+            seen = timeout(limit, looking) => seen.unwrap_or_default(),
         };
         let mut rest = Duration::ZERO;
         for observation in observations {

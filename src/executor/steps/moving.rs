@@ -5,12 +5,12 @@ use super::aftermath::sent_before;
 use super::words::LEFT_BEFORE;
 use crate::run::control::Stop;
 use crate::run::{Earlier, Run};
-use rmqtop_commands::{AmqpAddress, Change, Destination, MessageCall, MessageMove};
+use rmqtop_commands::{AmqpAddress, Change, MessageCall, MessageMove};
 use rmqtop_connections::{CommandOutcome, Coverage, MoveWatch};
-use rmqtop_forecast::Topology;
 use rmqtop_forecast::routing::topology;
-use rmqtop_model::Shown;
+use rmqtop_forecast::{Queue, Topology};
 use rmqtop_model::text::shown_lines;
+use rmqtop_model::{Shown, SourceKind};
 use rmqtop_runbooks::{Question, RunEventKind, Step, StepOutcome};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,6 +31,8 @@ pub(crate) struct Lookout {
     /// Says what must be read.
     question: Question,
     topology: watch::Sender<Arc<Topology>>,
+    /// Set if the messages leave its virtual host.
+    source: Option<Arc<Queue>>,
 }
 
 impl Lookout {
@@ -39,6 +41,7 @@ impl Lookout {
             call: None,
             question,
             topology: watch::Sender::new(Arc::new(topology)),
+            source: None,
         }
     }
 
@@ -47,6 +50,7 @@ impl Lookout {
         MoveWatch {
             coverage,
             topology: self.topology.subscribe(),
+            source: self.source.clone(),
             accepted: self.question.accepted_losses().to_vec(),
         }
     }
@@ -90,7 +94,10 @@ impl Run<'_> {
             .iter()
             .skip(index + 1)
             .filter_map(Step::moves);
-        let later: u64 = later.map(|(call, _)| call.count).sum();
+        let later: u64 = later
+            .filter(|(other, _)| other.to == call.to)
+            .map(|(other, _)| other.count)
+            .sum();
         let mut guarded = step.clone();
         let question;
         (guarded.before, question) = step.before_moving(&rest, later);
@@ -102,6 +109,7 @@ impl Run<'_> {
             Some((Err(gap), _)) => return not_run(&gap),
             None => return not_run(LEFT_BEFORE),
         };
+        let source = Box::pin(self.source_of(step, call)).await;
         let planned = step.message_call().map(|it| it.only_for(rest.clone()));
         let (call, at) = (
             planned.unwrap_or_else(|| MessageCall::Move(rest.clone())),
@@ -111,6 +119,7 @@ impl Run<'_> {
             call: Some(rest),
             question,
             topology,
+            source,
         };
         self.act(index, step, &Change::Messages { call, at }, Some(&lookout))
             .await
@@ -156,6 +165,25 @@ impl Run<'_> {
         }
     }
 
+    /// The settings of the source of a move to another virtual host. Without them, a move is slower and more cautious.
+    async fn source_of(&mut self, step: &Step, call: &MessageMove) -> Option<Arc<Queue>> {
+        call.to.elsewhere()?;
+        let also = [
+            SourceKind::Management,
+            SourceKind::Policies,
+            SourceKind::OperatorPolicies,
+        ]
+        .into();
+        let seen = self.look(step.after.iter(), &also).await?;
+        let topology = topology::of_vhost(
+            &seen.model,
+            &call.vhost,
+            [&call.from],
+            (self.setting.clock)(),
+        );
+        topology.queue(&call.from).cloned().map(Arc::new)
+    }
+
     /// Reads the queues that `question` is about, and says how long to rest before doing so again.
     /// `None` if the operator left.
     async fn topology(
@@ -166,17 +194,19 @@ impl Run<'_> {
         let seen = self.look([question].into_iter(), &BTreeSet::new()).await?;
         let now = (self.setting.clock)();
         let answer = question.evaluate(&seen.model, now);
-        let mut queues = vec![&call.from];
-        if let Destination::Queue(to) = &call.to {
-            queues.push(to);
-        }
-        let topology = if answer.holds() {
-            Ok(Arc::new(topology::of_vhost(
-                &seen.model,
+        let model = match &seen.model.target {
+            Some(Ok(target)) => target,
+            Some(Err(_)) | None => &seen.model,
+        };
+        let (vhost, queues) = match call.to.elsewhere() {
+            Some(distant) => (&distant.vhost, vec![&distant.queue]),
+            None => (
                 &call.vhost,
-                queues,
-                now,
-            )))
+                call.to.queue().into_iter().chain([&call.from]).collect(),
+            ),
+        };
+        let topology = if answer.holds() {
+            Ok(Arc::new(topology::of_vhost(model, vhost, queues, now)))
         } else {
             Err(answer.words())
         };

@@ -3,6 +3,7 @@
 
 use super::arrival::{Excess, Flow, Forecast, span};
 use super::{Fate, Outcome};
+use crate::routing::route_trace::exchange_label;
 use crate::routing::routes::{Chance, Key};
 use crate::routing::topology::{Load, Queue, Topology};
 use rmqtop_model::queues::retention::LONG_ENOUGH;
@@ -68,6 +69,38 @@ impl Topology {
         outcome
     }
 
+    /// What happens if `load` leaves the queue `from` for an exchange, with this routing key or with the messages' own.
+    pub fn publish_through(
+        &self,
+        from: &QueueName,
+        exchange: &str,
+        key: Option<&str>,
+        load: Load,
+    ) -> Outcome {
+        let key = key.map_or(Key::Any, Key::Exact);
+        let mut forecast = Forecast::new(self);
+        let reach = self
+            .routes
+            .as_ref()
+            .map_or_default(|routes| routes.route(exchange, &[key], None));
+        let exchange = exchange_label(exchange);
+        if reach.is_empty() {
+            let cause = format!("the exchange {exchange} routes them nowhere");
+            forecast
+                .outcome
+                .note(from, Fate::Dropped, load.messages, cause);
+        } else if reach.values().all(|chance| *chance != Chance::Always) {
+            let cause = format!("the exchange {exchange} routes only some keys");
+            forecast
+                .outcome
+                .note(from, Fate::Unknown, load.messages, cause);
+        }
+        for queue in reach.keys().filter_map(|name| self.queue(name)) {
+            forecast.arrive(queue, &Flow::new(load, key));
+        }
+        forecast.outcome
+    }
+
     /// What happens if `load` arrives in `to` with a TTL of its own. A stream ignores that.
     pub fn expiry_in(&self, to: &Queue, load: Load, ttl: Duration) -> Outcome {
         if to.settings.kind == QueueKind::Stream || to.settings.ttl.is_some_and(|it| it <= ttl) {
@@ -88,10 +121,13 @@ impl Topology {
     }
 
     /// Why `to`, which has no consumer, would soon drop a message with its own TTL that `from` would dead-letter.
-    pub fn drops_on_expiry(&self, from: &QueueName, to: &Queue, ttl: Duration) -> Option<String> {
-        let is_dropped_anyway = self
-            .queue(from)
-            .is_some_and(|source| source.settings.dead_letter.is_none());
+    pub fn drops_on_expiry(
+        &self,
+        from: Option<&Queue>,
+        to: &Queue,
+        ttl: Duration,
+    ) -> Option<String> {
+        let is_dropped_anyway = from.is_some_and(|source| source.settings.dead_letter.is_none());
         if ttl >= LONG_ENOUGH || is_dropped_anyway {
             return None;
         }

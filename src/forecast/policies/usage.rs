@@ -175,7 +175,7 @@ impl<'a> Matches<'a> {
             Standing::Beaten(above.into_iter().collect())
         } else if !conflicts.is_empty() {
             Standing::Chance(conflicts)
-        } else if count(is_for) == Some(0) {
+        } else if count(is_for) == Some(0) && !own.rule.is_for_exchanges() {
             Standing::Idle
         } else {
             Standing::Well

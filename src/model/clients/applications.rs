@@ -64,6 +64,7 @@ pub struct Subscription {
 pub struct Application {
     pub name: ApplicationName,
     pub users: BTreeSet<Shown>,
+    pub vhosts: BTreeSet<VhostName>,
     pub libraries: BTreeSet<Shown>,
     pub connections: Vec<Shown>,
     pub blocked: usize,
@@ -173,6 +174,7 @@ impl Application {
         Self {
             name,
             users: BTreeSet::new(),
+            vhosts: BTreeSet::new(),
             libraries: BTreeSet::new(),
             connections: Vec::new(),
             blocked: 0,
@@ -196,6 +198,7 @@ impl Application {
     fn add(&mut self, row: &ConnectionRow, model: &Model) {
         let identity = model.identity_of(row);
         self.users.extend(row.user.clone());
+        self.vhosts.extend(row.vhost.clone());
         self.libraries.extend(row.library.clone());
         self.connections.push(row.name.clone());
         self.open_channels += row.channels.unwrap_or(0);

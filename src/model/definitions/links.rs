@@ -1,5 +1,6 @@
 //! Shovels and federation links: the connections that the brokers themselves keep to other brokers.
 
+use super::link_definition::{LinkDefinition, LinkName};
 use crate::model::Model;
 use crate::moment::Moment;
 use crate::name::{NodeName, VhostName};
@@ -24,6 +25,15 @@ pub struct LinkReport {
     pub links: Vec<BrokerLink>,
     /// What is defined, but has no state that the API would report.
     pub omitted: Vec<Shown>,
+    /// `None` if this user may not read them.
+    #[serde(default)]
+    pub definitions: Option<Vec<LinkDefinition>>,
+    /// The kinds whose state the API does not report.
+    #[serde(default)]
+    pub unlisted: Vec<LinkKind>,
+    /// Messages per second, for the links of which the broker counts them.
+    #[serde(default)]
+    pub rates: Vec<(LinkName, f64)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +90,15 @@ impl BrokerLink {
         }
     }
 
+    /// `None` for a shovel from a configuration file.
+    pub fn link_name(&self) -> Option<LinkName> {
+        Some(LinkName {
+            kind: self.kind,
+            vhost: self.vhost.clone()?,
+            name: self.name.clone(),
+        })
+    }
+
     pub fn runs(&self) -> bool {
         matches!(self.state.raw(), "running" | "flow")
     }
@@ -104,7 +123,33 @@ impl BrokerLink {
     }
 }
 
+impl LinkReport {
+    /// The shovel itself, or every link of the upstream.
+    pub fn states_of(&self, id: &LinkName) -> Vec<&BrokerLink> {
+        let is_own = |link: &&BrokerLink| {
+            link.kind == id.kind && link.name == id.name && link.vhost.as_ref() == Some(&id.vhost)
+        };
+        self.links.iter().filter(is_own).collect()
+    }
+}
+
 impl Model {
+    /// The current definition of a shovel or an upstream, if there is one.
+    pub fn link_definition(
+        &self,
+        id: &LinkName,
+        now: Moment,
+    ) -> Result<Option<&LinkDefinition>, String> {
+        let all = self
+            .links
+            .known(SourceKind::Links, now)?
+            .definitions
+            .as_ref();
+        let all =
+            all.ok_or("the definitions of links need the tag policymaker or administrator")?;
+        Ok(all.iter().find(|definition| definition.id == *id))
+    }
+
     /// The links as they were last listed.
     pub fn all_links(&self) -> impl Iterator<Item = &BrokerLink> {
         self.links.last().into_iter().flat_map(|it| &it.links)

@@ -287,6 +287,14 @@ pub struct PolicyRule {
 }
 
 impl PolicyRule {
+    /// Whether it sets anything on exchanges.
+    pub fn is_for_exchanges(&self) -> bool {
+        let is_theirs =
+            |key: &String| key == "alternate-exchange" || key.starts_with("federation-upstream");
+        self.apply_to == ApplyTo::Exchanges
+            || (self.apply_to == ApplyTo::All && self.definition.keys().keys().any(is_theirs))
+    }
+
     /// The policy as reported by a broker; `None` if it has a value that no known release has.
     pub fn of(policy: &Policy) -> Option<Self> {
         let apply_to = match &policy.apply_to {
@@ -328,6 +336,29 @@ pub fn differences<'a>(
         .into_values()
         .filter(|(old, new)| old != new)
         .collect()
+}
+
+/// A queue has one policy of each layer in force. An operator policy caps what the other one and its arguments set.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PolicyLayer {
+    #[default]
+    Ordinary,
+    Operator,
+}
+
+impl PolicyLayer {
+    pub fn is_ordinary(&self) -> bool {
+        *self == Self::Ordinary
+    }
+
+    /// The word for its policies.
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Ordinary => "policy",
+            Self::Operator => "operator policy",
+        }
+    }
 }
 
 #[cfg(test)]

@@ -3,10 +3,12 @@
 
 use crate::collections::Ordered;
 use crate::model::Model;
+use crate::name::VhostName;
 use crate::readings::list::Page;
 use crate::subject::Subject;
 use crate::text::Shown;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Every virtual host has seven exchanges that the broker declares.
 pub(crate) fn own_exchanges_first(page: &mut Page<ResourceRow>) {
@@ -59,6 +61,9 @@ pub enum Resource {
     Limits,
     /// What a backup of the definitions holds.
     Definitions,
+    /// Permissions, topic permissions and limits, of users and virtual hosts.
+    Access,
+    OperatorPolicies,
 }
 
 /// What the answer for a kind of resource holds.
@@ -71,6 +76,8 @@ pub enum Holds {
     /// A list for each kind of definition, with secrets: they are only counted, and only if there
     /// are few queues.
     Definitions,
+    /// Four lists, whose rows are brought into one shape.
+    Access,
 }
 
 /// How a kind of resource is queried and shown.
@@ -364,6 +371,34 @@ pub static RESOURCES: &[ResourceSpec] = &[
             field("count", "COUNT", 'C', "/count").figures(),
         ],
     },
+    ResourceSpec {
+        kind: Resource::Access, name: "access", title: "Access", path: "permissions", needs: NOTHING, holds: Holds::Access,
+        doc: "Every permission, topic permission and limit.",
+        key: &["user", "vhost", "kind", "on"], well: Well::Always,
+        fields: &[
+            field("user", "USER", 'U', "/user"),
+            field("vhost", "VHOST", 'V', "/vhost"),
+            field("kind", "KIND", 'K', "/kind"),
+            field("on", "ON", 'O', "/exchange"),
+            field("configure", "CONFIGURE", 'C', "/configure").or("^$"),
+            field("write", "WRITE", 'W', "/write").or("^$"),
+            field("read", "READ", 'A', "/read").or("^$"),
+            field("limit", "LIMIT", 'L', "/limit").figures(),
+        ],
+    },
+    ResourceSpec {
+        kind: Resource::OperatorPolicies, name: "operator-policies", title: "Operator policies", path: "operator-policies", needs: NOTHING, holds: Holds::Them,
+        doc: "Every operator policy.",
+        key: &["policy", "vhost"], well: Well::Always,
+        fields: &[
+            field("policy", "POLICY", 'P', "/name"),
+            field("vhost", "VHOST", 'V', "/vhost"),
+            field("priority", "PRIO", 'I', "/priority").figures(),
+            field("pattern", "PATTERN", 'T', "/pattern"),
+            field("applies", "APPLIES TO", 'A', "/apply-to"),
+            field("definition", "DEFINITION", 'D', "/definition"),
+        ],
+    },
 ];
 
 impl Resource {
@@ -425,9 +460,17 @@ impl ResourceRow {
 
 impl ResourceSpec {
     /// The cell of `row` in the column with this id.
-    pub(crate) fn cell<'r>(&self, row: &'r ResourceRow, id: &str) -> &'r Cell {
+    pub fn cell<'r>(&self, row: &'r ResourceRow, id: &str) -> &'r Cell {
         let column = self.fields.iter().position(|field| field.id == id);
         column.map_or(&Cell::Unknown, |column| row.cell(column))
+    }
+
+    /// The text in the column with this id, as the broker has it.
+    pub fn text<'r>(&self, row: &'r ResourceRow, id: &str) -> Option<&'r str> {
+        match self.cell(row, id) {
+            Cell::Word(word) => Some(word.raw()),
+            Cell::Unknown | Cell::Figure(_) => None,
+        }
     }
 
     /// What distinguishes `row` from the others.
@@ -458,6 +501,33 @@ impl ResourceSpec {
 }
 
 impl Model {
+    /// The virtual hosts that any reading has named.
+    pub fn vhost_names(&self) -> BTreeSet<VhostName> {
+        let mut names = BTreeSet::new();
+        for row in self.queues.last().into_iter().flat_map(|page| &page.rows) {
+            if !names.contains(&row.vhost) {
+                names.insert(row.vhost.clone());
+            }
+        }
+        names.extend(
+            self.catalog
+                .last()
+                .into_iter()
+                .flat_map(|catalog| catalog.vhosts.keys().cloned()),
+        );
+        let listed = self.resources.of(&Subject::Resources(Resource::Vhosts));
+        for row in listed
+            .and_then(|reading| reading.last())
+            .into_iter()
+            .flat_map(|page| &page.rows)
+        {
+            if let Cell::Word(name) = row.cell(0) {
+                names.insert(VhostName(name.clone()));
+            }
+        }
+        names
+    }
+
     /// Some columns of a list that was looked into.
     pub fn listed_words<const N: usize>(
         &self,

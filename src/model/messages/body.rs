@@ -160,10 +160,14 @@ pub(crate) struct Decoded {
     pub(super) is_whole: bool,
 }
 
-/// `None` unless the body is valid gzip, as far as it is decoded.
+/// `None` unless the body is valid gzip or zlib, as far as it is decoded. Celery sends zlib, and calls it gzip.
 pub(crate) fn gunzipped(body: &[u8]) -> Option<Decoded> {
-    let body = Some(body).filter(|it| it.starts_with(b"\x1f\x8b"))?;
-    let (mut decoder, mut bytes) = (flate2::read::MultiGzDecoder::new(body), Vec::new());
+    let mut decoder: Box<dyn Read> = match body {
+        [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(body)),
+        [0x78, 0x01 | 0x5e | 0x9c | 0xda, ..] => Box::new(flate2::read::ZlibDecoder::new(body)),
+        _ => return None,
+    };
+    let mut bytes = Vec::new();
     (&mut decoder).take(DECODED).read_to_end(&mut bytes).ok()?;
     let is_whole = matches!(decoder.read(&mut [0]), Ok(0));
     Some(Decoded { bytes, is_whole })

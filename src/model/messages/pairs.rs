@@ -50,19 +50,25 @@ pub fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Keys, PairE
     Ok(all)
 }
 
-/// The pairs in one line of a form: each word with `=` begins another.
+const SEPARATORS: [char; 2] = [' ', ','];
+
+/// The pairs in one line of a form: after a space or a comma, each word with `=` begins another.
 pub fn split(line: &str) -> Vec<String> {
     let mut pairs: Vec<String> = Vec::new();
-    for word in line.trim().split(' ') {
+    for word in line.trim().split_inclusive(SEPARATORS) {
         match pairs.last_mut() {
             Some(last)
                 if last.starts_with('{')
                     || !word.contains('=')
                     || last.matches('"').count() % 2 == 1 =>
             {
-                last.extend([" ", word]);
+                last.push_str(word);
             }
-            _ => pairs.push(word.to_owned()),
+            Some(last) => {
+                last.truncate(last.trim_end_matches(SEPARATORS).len());
+                pairs.push(word.to_owned());
+            }
+            None => pairs.push(word.to_owned()),
         }
     }
     pairs
@@ -87,6 +93,8 @@ mod tests {
     use serde_json::{Value, json};
 
     #[rstest]
+    #[case("tenant=a, retry=3,c=x,y", json!({ "tenant": "a", "retry": 3, "c": "x,y" }))]
+    #[case(r#"a="x, y=z", b=1"#, json!({ "a": "x, y=z", "b": 1 }))]
     #[case("a=5 b=true", json!({ "a": 5, "b": true }))]
     #[case(r#"a="5" b=007 c=1e3 d="#, json!({ "a": "5", "b": "007", "c": "1e3", "d": "" }))]
     #[case(r#"a=two words b="x y=z""#, json!({ "a": "two words", "b": "x y=z" }))]

@@ -87,8 +87,8 @@ pub struct Readings {
     pub queue: OfFew<Box<QueueReport>, 64>,
     /// The details of each node that was selected.
     pub inside: OfFew<InsideReport, 1>,
-    /// The list-only resources of the most recently viewed kind.
-    pub resources: OfFew<ResourcePage, 1>,
+    /// The list-only resources of the most recently viewed kinds; the access panes show three.
+    pub resources: OfFew<ResourcePage, 3>,
     /// The connections, as of when they were last viewed.
     pub connections: Reading<ConnectionPage>,
     /// The channels, as of when they were last viewed.

@@ -59,7 +59,10 @@ impl SourceKind {
             (Self::Queue, Subject::Queue { .. })
                 | (Self::OnScreen, Subject::Queues(_))
                 | (Self::Inside, Subject::Node(_))
-                | (Self::Resources, Subject::Resources(_))
+                | (
+                    Self::Resources,
+                    Subject::Resources(_) | Subject::Connection(_)
+                )
         )
     }
 }

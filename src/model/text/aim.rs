@@ -116,6 +116,14 @@ impl Aim {
         }
     }
 
+    /// Whether the cluster is chosen with `--key value`.
+    pub fn has_option(&self, key: &str, value: &str) -> bool {
+        let words: Vec<&str> = self.options.split(' ').collect();
+        words
+            .array_windows()
+            .any(|[option, given]| option.strip_prefix("--") == Some(key) && *given == value)
+    }
+
     /// The command in backticks, for the middle of a sentence.
     pub fn quoted(&self, command: Rmqtop) -> String {
         match command.in_console() {

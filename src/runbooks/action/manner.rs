@@ -3,6 +3,7 @@
 use jiff::fmt::friendly::{Spacing, SpanPrinter};
 use rmqtop_model::MessageDigest;
 use rmqtop_model::moment::duration;
+use rmqtop_model::{QueueName, VhostName};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -227,4 +228,34 @@ pub enum Harm {
     Disruption,
     /// It destroys data, or that cannot be ruled out.
     Loss,
+}
+
+/// Where a move takes messages. What is left out is the same as at their source.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveTarget {
+    #[serde(rename = "to", default, skip_serializing_if = "Option::is_none")]
+    pub queue: Option<QueueName>,
+    #[serde(rename = "to_vhost", default, skip_serializing_if = "Option::is_none")]
+    pub vhost: Option<VhostName>,
+    /// A cluster of the configuration.
+    #[serde(
+        rename = "to_cluster",
+        default,
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub cluster: Option<String>,
+}
+
+impl MoveTarget {
+    /// A queue in the virtual host of the source.
+    pub fn named(queue: &str) -> Self {
+        Self {
+            queue: Some(QueueName::new(queue)),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn is_beside_source(&self) -> bool {
+        self.vhost.is_none() && self.cluster.is_none()
+    }
 }

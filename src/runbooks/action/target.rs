@@ -1,10 +1,13 @@
 //! What an action acts on.
 
 use super::{Action, Removal, RestartManner, Runbook};
+use rmqtop_model::Model;
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::cluster::upgrade_paths::KHEPRI_FLAG;
 use rmqtop_model::{
     HostName, LimitOwner, NodeName, PolicyName, QueueName, RunId, Shown, VhostName,
 };
+use rmqtop_model::{LinkKind, LinkName};
 
 impl Action {
     /// The runbook's name, on the command line and everywhere else.
@@ -23,13 +26,13 @@ impl Action {
                 [one, rest @ ..] if rest.iter().all(|node| node == one) => ActsOn::Node(one),
                 _ => ActsOn::Cluster,
             },
-            Self::PolicySet { rule } => ActsOn::Policy(&rule.name),
+            Self::PolicySet { rule, .. } => ActsOn::Policy(&rule.name),
             Self::PolicyClear { name, .. } => ActsOn::Policy(name),
             // Scripts confirm a search with the cluster's name.
             Self::QueueLook {
                 filter: Some(_), ..
             } => ActsOn::Cluster,
-            Self::QueueImport { to, .. } => ActsOn::Queue(to),
+            Self::QueueImport { to, .. } => to.as_ref().map_or(ActsOn::Cluster, ActsOn::Queue),
             Self::QueueDeclare(args) => ActsOn::Queue(&args.queue),
             Self::QueueRedeclare(args) => ActsOn::Queue(&args.queue),
             Self::QueueReplay { queues, .. }
@@ -46,6 +49,11 @@ impl Action {
             } => ActsOn::User(user),
             Self::UserSet(args) => ActsOn::User(&args.user),
             Self::PermissionSet(args) | Self::PermissionClear(args) => ActsOn::User(&args.user),
+            Self::ShovelSet(args) => ActsOn::Link(&args.name),
+            Self::UpstreamSet(args) => ActsOn::Link(&args.name),
+            Self::ShovelDelete { name, .. } | Self::UpstreamDelete { name, .. } => {
+                ActsOn::Link(name)
+            }
             Self::Service { host, .. } => ActsOn::Host(host),
             Self::LbServer { server, .. } if !server.raw().contains(',') => ActsOn::Server(server),
             Self::VhostDelete { vhost } => ActsOn::Vhost(vhost),
@@ -77,6 +85,38 @@ impl Action {
         }
     }
 
+    /// The layer of the policy that it changes.
+    pub fn policy_layer(&self) -> PolicyLayer {
+        if let Self::PolicySet {
+            operator: Some(_), ..
+        }
+        | Self::PolicyClear {
+            operator: Some(_), ..
+        } = self
+        {
+            PolicyLayer::Operator
+        } else {
+            PolicyLayer::Ordinary
+        }
+    }
+
+    /// The shovel or the upstream whose definition it changes.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
+    pub fn link(&self) -> Option<LinkName> {
+        let (kind, name) = match self {
+            Self::ShovelSet(args) => (LinkKind::Shovel, &args.name),
+            Self::ShovelDelete { name, .. } => (LinkKind::Shovel, name),
+            Self::UpstreamSet(args) => (LinkKind::Federation, &args.name),
+            Self::UpstreamDelete { name, .. } => (LinkKind::Federation, name),
+            _ => return None,
+        };
+        Some(LinkName {
+            kind,
+            vhost: self.vhost()?.clone(),
+            name: name.clone(),
+        })
+    }
+
     /// What a purge or a delete takes.
     pub fn removal(&self) -> Option<&Removal> {
         let (Self::QueuePurge { removal, .. } | Self::QueueDelete { removal, .. }) = self else {
@@ -90,8 +130,23 @@ impl Action {
         self.removal()?.save.as_deref()
     }
 
-    /// The pattern that chooses the queues of a purge or a delete.
+    /// The other cluster to which it sends messages.
+    pub(crate) fn target_cluster(&self, model: &Model) -> Option<&str> {
+        let named = if let Self::QueueMove { to, .. } = self {
+            to.cluster.as_deref()
+        } else if let Self::ShovelSet(args) = self {
+            args.to_cluster.as_deref()
+        } else {
+            None
+        };
+        named.filter(|name| *name != model.inventory.cluster)
+    }
+
+    /// The pattern that chooses the queues of a move, a purge or a delete.
     pub fn queue_pattern(&self) -> Option<&str> {
+        if let Self::QueueMove { pattern, .. } = self {
+            return pattern.as_deref();
+        }
         self.removal()?.pattern.as_deref()
     }
 
@@ -217,7 +272,7 @@ impl Action {
                 owner: LimitOwner::Vhost(vhost),
                 ..
             } => Some(vhost),
-            Self::PolicySet { rule } => Some(&rule.vhost),
+            Self::PolicySet { rule, .. } => Some(&rule.vhost),
             Self::Publish(args) => Some(&args.vhost),
             Self::Tap(args) => Some(&args.vhost),
             Self::Bind(args) | Self::Unbind(args) => Some(&args.vhost),
@@ -225,6 +280,8 @@ impl Action {
             Self::QueueRedeclare(args) => Some(&args.vhost),
             Self::ExchangeDeclare(args) => Some(&args.vhost),
             Self::PermissionSet(args) | Self::PermissionClear(args) => Some(&args.vhost),
+            Self::ShovelSet(args) => Some(&args.vhost),
+            Self::UpstreamSet(args) => Some(&args.vhost),
             Self::RunUndo(args) => args.vhost.as_ref(),
             _ => self.vhost_field(),
         }
@@ -251,6 +308,8 @@ pub enum ActsOn<'a> {
     Exchange(&'a str),
     Vhost(&'a VhostName),
     User(&'a Shown),
+    /// A shovel or a federation upstream.
+    Link(&'a Shown),
     /// The cluster, or several of its parts.
     Cluster,
 }
@@ -265,6 +324,7 @@ impl<'a> ActsOn<'a> {
             Self::Policy(policy) => Some(("policy", policy.0.as_str())),
             Self::Queue(queue) => Some(("queue", queue.0.as_str())),
             Self::User(user) => Some(("user", user.as_str())),
+            Self::Link(link) => Some(("link", link.as_str())),
             Self::Exchange(exchange) => Some(("exchange", exchange)),
             Self::Vhost(vhost) => Some(("virtual host", vhost.0.as_str())),
             Self::Cluster => None,

@@ -12,6 +12,7 @@ use crate::steps::request::{Expected, Proof};
 use rmqtop_commands::broker::api::path;
 use rmqtop_forecast::Edit;
 use rmqtop_forecast::routing::route_change::edit;
+use rmqtop_model::SavedDefinitions;
 use rmqtop_model::definitions::vhost::is_tap;
 use rmqtop_model::{Bound, Definitions, DefinitionsPart, RunId, Trace, VhostReport};
 use serde::{Deserialize, Serialize};
@@ -65,17 +66,16 @@ pub(crate) fn from_edits(vhost: &VhostName, edits: Vec<Edit>) -> Option<Action> 
     }
 }
 
-/// Puts back what a purge of one queue has saved.
+/// Puts back what a purge has saved.
 fn import_of_copy(purge: &Action) -> Option<Action> {
-    let [queue] = purge.source_queues() else {
-        return None;
-    };
-    let file = purge.saves_to()?;
-    Runbook::QueueImport.with([
-        ("file", file),
-        ("to", queue.0.raw()),
+    let mut answers = vec![
+        ("file", purge.saves_to()?),
         ("vhost", purge.vhost()?.0.raw()),
-    ])
+    ];
+    if let [queue] = purge.source_queues() {
+        answers.push(("to", queue.0.raw()));
+    }
+    Runbook::QueueImport.with(answers)
 }
 
 pub(crate) fn changed_since(action: &Action, what: &str) -> Refusal {
@@ -197,6 +197,13 @@ impl<'a> WayBack<'a> {
 
     /// What holds as long as nobody has changed what the way back overwrites.
     pub fn guards(&self) -> Vec<Question> {
+        if self.done.action.link().is_some() {
+            let proofs = self.done.steps.iter().flat_map(|step| &step.after);
+            return proofs
+                .filter(|proof| matches!(proof, Question::LinkIs { .. } | Question::NoLink { .. }))
+                .cloned()
+                .collect();
+        }
         let overwrites = self.done.undo.is_some()
             && !matches!(
                 self.action,
@@ -356,7 +363,7 @@ impl<'a> WayBack<'a> {
                 "any message that was lost since cannot come back",
             ));
         }
-        let sets_expiry = matches!(&self.done.action, Action::PolicySet { rule } if rule.definition.keys().contains_key("expires"));
+        let sets_expiry = matches!(&self.done.action, Action::PolicySet { rule, .. } if rule.definition.keys().contains_key("expires"));
         draft.plan.effects.extend(sets_expiry.then(|| {
             Effect::change(
                 "queues that have expired under the policy stay gone, with their bindings",
@@ -376,8 +383,21 @@ impl<'a> WayBack<'a> {
     }
 }
 
-/// Leaves of the definitions from before a run only what it deleted.
-pub fn keep_deleted(saved: &mut Definitions, done: &Plan) {
+/// Leaves of the definitions from before a run only what it deleted, or the link that it changed.
+pub fn keep_deleted(saved: &mut SavedDefinitions, done: &Plan) {
+    let Some(link) = done.action.link() else {
+        return keep_removed_objects(&mut saved.definitions, done);
+    };
+    saved.is_earlier_link = true;
+    saved.definitions.objects.retain(|object| {
+        object.id.part == DefinitionsPart::Parameters
+            && object.text("component") == link.kind.component()
+            && object.text("vhost") == link.vhost.0.raw()
+            && object.text("name") == link.name.raw()
+    });
+}
+
+fn keep_removed_objects(saved: &mut Definitions, done: &Plan) {
     let ObjectNames { exchange, user, .. } = ObjectNames::of(&done.action);
     if let (Action::UserDelete { .. }, Some(user)) = (&done.action, user) {
         return saved.objects.retain(|object| {

@@ -6,6 +6,7 @@ use rmqtop_forecast::PolicyUse;
 use rmqtop_model::{
     ConnectionRow, HostName, IntoTree, Looked, Model, Moment, NodeName, QueueRow, Subject,
 };
+use rmqtop_model::{PolicyLayer, VhostName};
 use std::collections::BTreeSet;
 
 /// The context in which a form opens.
@@ -31,6 +32,10 @@ pub struct Asking<'a> {
     pub marks: &'a BTreeSet<Subject>,
     /// The nodes that are marked, if there are several.
     pub marked: Vec<NodeName>,
+    /// The virtual host to which the console is confined.
+    pub scope: Option<&'a VhostName>,
+    /// Which kind of policy an editor is for.
+    pub policy_layer: PolicyLayer,
     /// The current time.
     pub now: Moment,
 }

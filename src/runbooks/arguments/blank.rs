@@ -54,7 +54,9 @@ impl Action {
             (Self::Publish(args), "body") => args.body.0.as_slice(),
             (Self::Publish(args), "header") => &args.header.0,
             (Self::Publish(args), "property") => &args.property.0,
-            (Self::UserSet(args), "password") => args.password.0.as_slice(),
+            (_, "password") => self
+                .password()
+                .map_or(&[], |password| password.typed.0.as_slice()),
             _ => &[],
         }
     }

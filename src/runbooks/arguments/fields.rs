@@ -1,5 +1,6 @@
 //! From answers to an action and back, for advice and for forms.
 
+use super::password::GivenPassword;
 use super::{Answers, Arg};
 use crate::action::{Action, Runbook};
 
@@ -36,16 +37,26 @@ impl Action {
     pub fn input_file(&self) -> Option<String> {
         if let Self::Publish(args) = self {
             args.body_file.clone()
-        } else if let Self::UserSet(args) = self {
-            args.password_file.clone()
         } else {
-            None
+            self.password()?.file.clone()
+        }
+    }
+
+    /// The password that it sets.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most actions set none")]
+    pub(crate) fn password(&self) -> Option<&GivenPassword> {
+        match self {
+            Self::UserSet(args) => Some(&args.password),
+            Self::ShovelSet(args) => Some(&args.password),
+            Self::UpstreamSet(args) => Some(&args.password),
+            _ => None,
         }
     }
 
     /// Whether its input file holds a password.
     pub fn reads_password(&self) -> bool {
-        matches!(self, Self::UserSet(args) if args.password_file.is_some())
+        self.password()
+            .is_some_and(|password| password.file.is_some())
     }
 
     /// The answers with which a form makes this action.

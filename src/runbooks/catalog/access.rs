@@ -1,6 +1,8 @@
 //! The runbooks for users, their permissions, and virtual hosts.
 
+pub(crate) mod limit;
 pub(crate) mod permission;
+mod topic;
 pub(crate) mod user;
 pub(crate) mod virtual_host;
 

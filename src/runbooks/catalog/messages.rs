@@ -14,4 +14,5 @@ pub(crate) mod queue_names;
 pub(crate) mod queue_replay;
 mod saving_removal;
 mod scan_limits;
+pub(crate) mod target_place;
 mod target_queue;

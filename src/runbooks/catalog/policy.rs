@@ -2,6 +2,7 @@
 //! by the other nodes. Keys are never merged: a queue has one policy in force, or none.
 
 pub(crate) mod messages;
+mod operator;
 mod typing;
 mod words;
 
@@ -14,6 +15,7 @@ use rmqtop_commands::{ApiAddress, ApiCall};
 use rmqtop_forecast::outage::impact::fullest_first;
 use rmqtop_forecast::policies::in_force::preview;
 use rmqtop_forecast::{Policies, Ready, Safeguards};
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::definitions::policy::{DEFAULT_VHOST, can_be_addressed, given_name};
 use rmqtop_model::{ApplyTo, Definition, PolicyName, PolicyRule, Subject, Support};
 use strum::IntoEnumIterator;
@@ -45,6 +47,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             }),
             ..VHOST
         },
+        OPERATOR,
         Arg {
             hints: typing::of_pattern,
             ..PATTERN
@@ -91,7 +94,10 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             priority: given.read("priority", arguments::number)?,
             definition: given.read("definition", Definition::given)?,
         };
-        Ok(Action::PolicySet { rule })
+        Ok(Action::PolicySet {
+            rule,
+            operator: given.flag(OPERATOR.key),
+        })
     }),
     harm: |_| Harm::None,
     foretells: typing::foretells,
@@ -104,6 +110,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
         ],
         follow_ups: messages::follow_ups,
         tags: &[POLICYMAKER],
+        optional_tag: Some((ADMINISTRATOR, "for an operator policy")),
         ..API_ONLY
     },
     ..USUAL
@@ -115,7 +122,15 @@ pub(crate) static CLEAR: RunbookSpec = RunbookSpec {
     group: Group::Policies,
     words: "remove a policy; the plan says how to restore it",
     details: "It is refused if the policy that takes over would drop messages.",
-    args: &[NAME, VHOST_OF_CHOICE, ACCEPT_LOSS],
+    args: &[
+        NAME,
+        VHOST_OF_CHOICE,
+        Arg {
+            ask: Some(|_| Prompt::Settled),
+            ..OPERATOR
+        },
+        ACCEPT_LOSS,
+    ],
     harm: |_| Harm::None,
     requires: Requirements {
         asks: &[
@@ -125,6 +140,7 @@ pub(crate) static CLEAR: RunbookSpec = RunbookSpec {
         ],
         follow_ups: messages::follow_ups,
         tags: &[POLICYMAKER],
+        optional_tag: Some((ADMINISTRATOR, "for an operator policy")),
         ..API_ONLY
     },
     ..USUAL
@@ -138,6 +154,24 @@ const NAME: Arg = Arg {
     label: "policy",
     help: "the plan shows the command that restores it",
     ask: Some(ask_for_policy),
+    ..OPTION
+};
+
+const OPERATOR: Arg = Arg {
+    key: "operator",
+    takes: Takes::Flag {
+        field: "operator",
+        off: "policy",
+        on: "operator policy",
+    },
+    label: "kind",
+    help: "an operator policy, whose limits cap those of other policies and of a queue's arguments",
+    ask: Some(|asking| match asking.policy_layer {
+        PolicyLayer::Ordinary => Prompt::Settled,
+        PolicyLayer::Operator => Prompt::pick(vec![
+            Choice::new("operator", "operator policy").noted("caps what other policies set"),
+        ]),
+    }),
     ..OPTION
 };
 
@@ -164,6 +198,7 @@ pub(crate) const VHOST: Arg = Arg {
     value: "VHOST",
     help: "the virtual host",
     default: Some(DEFAULT_VHOST),
+    completes: super::routes::complete_vhost,
     ..OPTION
 };
 
@@ -194,10 +229,10 @@ pub(super) fn of_queues(asking: &Asking<'_>) -> String {
 }
 
 pub(super) fn vhost_of_queues<'a>(asking: &Asking<'a>) -> &'a str {
-    asking
-        .queues
-        .first()
-        .map_or(DEFAULT_VHOST, |queue| queue.vhost.0.raw())
+    let selected = asking.queues.first().map(|queue| &queue.vhost);
+    selected
+        .or(asking.scope)
+        .map_or(DEFAULT_VHOST, |vhost| vhost.0.raw())
 }
 
 fn refuse_several(asking: &Asking<'_>) -> Option<Prompt> {
@@ -272,6 +307,9 @@ pub(crate) fn set(
 ) -> Result<Draft, Refusal> {
     let vhost = &rule.vhost;
     let name = &rule.name;
+    if !target.action.policy_layer().is_ordinary() {
+        return operator::plan(target, (vhost, name), Some(rule), consent);
+    }
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let support = Support::of(target.model, target.now);
     let ready = Ready::new(rule.clone(), support);
@@ -322,6 +360,9 @@ pub(crate) fn clear(
     name: &PolicyName,
     consent: Consent,
 ) -> Result<Draft, Refusal> {
+    if !target.action.policy_layer().is_ordinary() {
+        return operator::plan(target, (vhost, name), None, consent);
+    }
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let before = Policies::of(known(target), vhost, Support::of(target.model, target.now));
     let (rows, _) = target.model.queue_rows(target.now);
@@ -383,11 +424,15 @@ fn plan_waiting(
 /// The action that restores a policy's current state; `None` if the policy cannot be read.
 fn way_back(now: &Policies, vhost: &VhostName, name: &PolicyName) -> Option<Action> {
     match now.named(name) {
-        Some(rule) => Some(Action::PolicySet { rule: rule.clone() }),
+        Some(rule) => Some(Action::PolicySet {
+            rule: rule.clone(),
+            operator: None,
+        }),
         None if now.unread.contains(name) => None,
         None => Some(Action::PolicyClear {
             vhost: vhost.clone(),
             name: name.clone(),
+            operator: None,
         }),
     }
 }

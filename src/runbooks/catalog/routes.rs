@@ -36,7 +36,7 @@ const NAMING: [&str; 3] = [
     "x-dead-letter-routing-key",
 ];
 
-const EXCHANGE: Arg = Arg {
+pub(crate) const EXCHANGE: Arg = Arg {
     key: "exchange",
     place: Place::Word,
     takes: Takes::Text(|text| fault(given_name(text, "an exchange"))),
@@ -46,7 +46,7 @@ const EXCHANGE: Arg = Arg {
     ..OPTION
 };
 
-const KEY: Arg = Arg {
+pub(crate) const KEY: Arg = Arg {
     key: "key",
     takes: Takes::Text(|text| match text.len() {
         1..=255 => Ok(()),
@@ -96,7 +96,7 @@ fn exchanges(typing: Typing<'_>) -> impl Iterator<Item = &str> {
         .map(|it| it.name.as_str())
 }
 
-fn complete_exchange(typed: &str, typing: Typing<'_>) -> Vec<Completion> {
+pub(crate) fn complete_exchange(typed: &str, typing: Typing<'_>) -> Vec<Completion> {
     completions(typed, exchanges(typing))
 }
 
@@ -109,6 +109,13 @@ pub(crate) fn complete_queue(typed: &str, typing: Typing<'_>) -> Vec<Completion>
         .flat_map(|it| &it.rows);
     let own = rows.filter(|it| it.vhost.0.raw() == typing.answers.text("vhost"));
     completions(typed, own.map(|it| it.name.0.raw()))
+}
+
+pub(crate) fn complete_vhost(typed: &str, typing: Typing<'_>) -> Vec<Completion> {
+    completions(
+        typed,
+        typing.model.vhost_names().iter().map(|vhost| vhost.0.raw()),
+    )
 }
 
 /// Names the exchanges while none is chosen.

@@ -8,6 +8,7 @@ use crate::plan::target::Asked;
 use crate::spec::{Ask, Group};
 use rmqtop_forecast::migration::readiness;
 use rmqtop_forecast::outage::impact::is_unplaced;
+use rmqtop_model::QueueName;
 use rmqtop_model::queues::is_stopped;
 use rmqtop_model::{
     Demand, IntoTree, Model, Moment, NodeState, QueueRow, RunId, Scope, Shown, SourceKind, Subject,
@@ -37,6 +38,12 @@ pub enum Fact {
     NewFile(String),
     /// What this export of messages has.
     MessageFile(String),
+    /// The virtual host that gets messages, with these of its queues, on another cluster or on this one.
+    Target {
+        cluster: Option<String>,
+        vhost: VhostName,
+        queues: Vec<QueueName>,
+    },
     /// Statistics that the broker took after the operator asked: a queue that looks empty may have
     /// filled just before.
     NewStatistics,

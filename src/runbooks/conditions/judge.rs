@@ -15,6 +15,7 @@ pub(crate) mod fresh;
 pub(crate) mod front;
 pub(crate) mod joining;
 pub(crate) mod leaving;
+pub(crate) mod link;
 pub(crate) mod members;
 pub(crate) mod network;
 pub(crate) mod packages;

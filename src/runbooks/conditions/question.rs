@@ -17,8 +17,8 @@ use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
 use super::judge::balancers::{self, Admission};
 use super::judge::streams::{self, Voter};
 use super::judge::{
-    alarms, boot, canary, clients, cluster, config, disk, fate, front, members, network, packages,
-    policy, power, queue, queues, quorum, replicas, survival, tls, upgrade, vhost,
+    alarms, boot, canary, clients, cluster, config, disk, fate, front, link, members, network,
+    packages, policy, power, queue, queues, quorum, replicas, survival, tls, upgrade, vhost,
 };
 use super::judgement::{self, Judgement, unknown};
 use crate::effects::boot::PolicyCensus;
@@ -31,9 +31,9 @@ use rmqtop_commands::{Forgotten, Growth, ServerState};
 use rmqtop_model::text::words::{self, and, count};
 use rmqtop_model::{
     Alarm, AlarmResource, Census, ClusterName, ConfigKind, DataPath, Defined, Digest, Front, Goal,
-    HostName, IntoTree, LimitOwner, Model, Moment, NodeName, NodeState, NodeType, Opening, Package,
-    PolicyName, PolicyRule, PortTest, Program, QueueId, QueueName, ReplicaChoice, Resource, Shown,
-    SourceKind, Stamp, Subject, VhostName,
+    HostName, IntoTree, LimitOwner, LinkDefinition, LinkName, Model, Moment, NodeName, NodeState,
+    NodeType, Opening, Package, PolicyLayer, PolicyName, PolicyRule, PortTest, Program, QueueId,
+    QueueName, ReplicaChoice, Resource, Shown, SourceKind, Stamp, Subject, VhostName,
 };
 use serde::{Deserialize, Serialize};
 use sources::{
@@ -321,10 +321,11 @@ questions! { model, now;
         ("the limits in {scope} are known{}", except(accepted)) into [scope.clone(), Subject::queue(vhost, from)]
         about [], needs SETTINGS, fate::room_known(model, vhost, scope, now);
     /// `rule` is the new form of the policy, unless it is removed.
-    PolicyLosesOnly as policy_loses_only { vhost: VhostName, name: PolicyName, rule: Option<PolicyRule>, named: Vec<QueueName> }
+    PolicyLosesOnly as policy_loses_only { vhost: VhostName, name: PolicyName, rule: Option<PolicyRule>, named: Vec<QueueName>,
+        #[serde(default, skip_serializing_if = "PolicyLayer::is_ordinary")] layer: PolicyLayer }
         ("no queue loses messages{}", except(named)) into [Subject::Vhost(vhost.clone())]
         about [], needs SETTINGS,
-        fate::loses_only(fate::of_policy(model, (vhost, name), rule.as_ref(), now)?, named);
+        fate::loses_only(fate::of_policy(model, (*layer, vhost, name), rule.as_ref(), now)?, named);
     Unblocked
         ("{}", PUBLISHING.title)
         about [], needs &[SourceKind::Alarms, SourceKind::Management], queue::unblocked(model, now);
@@ -460,6 +461,19 @@ questions! { model, now;
     LossesNamed as losses_named { #[serde(flatten)] named: NamedLosses }
         ("{}", named.statement())
         about [], needs named.needs(), named.judge(model, now)?;
+    /// A question to the other cluster that gets the messages of the run.
+    AtTarget as at_target { cluster: String, question: Box<Question> }
+        ("on the cluster {cluster}: {question}")
+        about [], needs ALONE, question.evaluate(model.target.as_ref().ok_or("the target was not read")?.as_ref()?, now);
+    LinkIs as link_is { definition: LinkDefinition }
+        ("the {} has the settings of the plan", definition.id)
+        about [], needs &[SourceKind::Links], link::is(model, definition, now)?;
+    NoLink as no_link { id: LinkName }
+        ("there is no {id}")
+        about [], needs &[SourceKind::Links], link::is_absent(model, id, now)?;
+    LinkUp as link_up { id: LinkName }
+        ("the {id} is running")
+        about [], needs &[SourceKind::Links], link::is_up(model, id, now)?;
     /// Without a node: nobody votes anywhere.
     VotesNowhere as votes_nowhere { #[serde(flatten)] voter: Voter }
         ("{}", voter.statement()) from [Subject::Node(voter.by.clone())]
@@ -467,6 +481,23 @@ questions! { model, now;
 }
 
 impl Question {
+    /// The same question to `cluster`, if that is another one than the run's own.
+    pub(crate) fn on(self, cluster: Option<&str>) -> Self {
+        match cluster {
+            Some(cluster) => Self::at_target(cluster.to_owned(), Box::new(self)),
+            None => self,
+        }
+    }
+
+    /// The question itself, to whichever cluster it goes.
+    pub(crate) fn plain(&self) -> &Self {
+        if let Self::AtTarget { question, .. } = self {
+            question
+        } else {
+            self
+        }
+    }
+
     /// Judges the question by the model.
     pub fn evaluate(&self, model: &Model, now: Moment) -> Judgement {
         self.judge(model, now).unwrap_or_else(unknown)

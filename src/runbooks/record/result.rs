@@ -3,6 +3,7 @@
 
 use super::event::{RunOutcome, StepOutcome};
 use super::run::RunRecord;
+use crate::Runbook;
 use crate::action::{Action, ServiceOrder};
 use crate::plan::Step;
 use rmqtop_commands::{Change, ServerState};
@@ -28,6 +29,7 @@ impl RunRecord {
         }
         member_result(&plan.action)
             .or_else(|| self.cluster_result())
+            .or_else(|| self.message_total())
             .or_else(|| self.last_proof())
     }
 
@@ -107,14 +109,49 @@ impl RunRecord {
                 };
                 format!("{verb} {program} on {host}")
             }
-            Action::PolicySet { rule } => {
-                format!("set the policy {} of vhost {}", rule.name, rule.vhost)
+            Action::PolicySet { rule, .. } => {
+                format!(
+                    "set the {} {} of vhost {}",
+                    self.plan.action.policy_layer().noun(),
+                    rule.name,
+                    rule.vhost
+                )
             }
-            Action::PolicyClear { vhost, name } => {
-                format!("removed the policy {name} of vhost {vhost}")
+            Action::PolicyClear { vhost, name, .. } => {
+                format!(
+                    "removed the {} {name} of vhost {vhost}",
+                    self.plan.action.policy_layer().noun()
+                )
             }
             _ => return None,
         })
+    }
+
+    /// The sum over several queues. A step that was sent again has counted only its last part.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "the others take no messages"
+    )]
+    fn message_total(&self) -> Option<String> {
+        let verb = match self.plan.action.spec().runbook()? {
+            Runbook::QueuePurge => "removed from",
+            Runbook::QueueMove => "moved from",
+            Runbook::QueueImport => "published to",
+            _ => return None,
+        };
+        let (mut messages, mut queues) = (0, 0_usize);
+        for (step, proof) in self.changing_steps() {
+            if step
+                .message_call()
+                .is_some_and(|call| call.taken().is_some())
+            {
+                messages += proof.first()?.split(' ').next()?.parse::<u64>().ok()?;
+                queues += 1;
+            }
+        }
+        let is_whole = self.steps.iter().all(|step| step.sendings <= 1);
+        (is_whole && queues > 1)
+            .then(|| format!("{} {verb} {queues} queues", count(messages, "message")))
     }
 
     /// The cluster's own word on the last change.

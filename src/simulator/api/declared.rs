@@ -1,5 +1,5 @@
-//! The exchanges, bindings, users, permissions and virtual hosts of the simulated cluster: those that it starts with, and
-//! what requests have added and removed.
+//! The exchanges, bindings, users, permissions, links and virtual hosts of the simulated cluster: those that it starts
+//! with, and what requests have added and removed. Links and operator policies are only listed; they have no effect.
 
 use super::{Answer, USER, listed};
 use crate::world::World;
@@ -32,6 +32,9 @@ fn key(list: &str, row: &Value) -> Vec<String> {
             own("properties_key"),
         ],
         "permissions" => vec![own("vhost"), own("user")],
+        "topic-permissions" => vec![own("vhost"), own("user"), own("exchange")],
+        "operator-policies" => vec![own("vhost"), own("name")],
+        "parameters" => vec![own("component"), own("vhost"), own("name")],
         _ => vec![own("name")],
     };
     std::iter::once(list)
@@ -49,6 +52,11 @@ pub(super) fn rows(world: &World, at: usize, list: &str) -> Option<Vec<Value>> {
         "users" => listed::users(),
         "permissions" => listed::permissions(),
         "vhosts" => listed::vhosts(world, at),
+        "parameters" => vec![json!({
+            "component": "federation-upstream", "vhost": "/", "name": "warehouse",
+            "value": { "uri": "amqps://link:secret@mq.warehouse.example", "ack-mode": "on-confirm" },
+        })],
+        "topic-permissions" | "operator-policies" => Vec::new(),
         _ => return None,
     };
     all.retain(|row| !world.declared.contains_key(&key(list, row)));
@@ -89,7 +97,14 @@ fn remove(world: &mut World, at: usize, path: &[&str]) {
     world
         .declared
         .insert(path.iter().map(|it| (*it).to_owned()).collect(), None);
-    for list in ["exchanges", "bindings", "permissions"] {
+    for list in [
+        "exchanges",
+        "bindings",
+        "permissions",
+        "topic-permissions",
+        "operator-policies",
+        "parameters",
+    ] {
         let gone = rows(world, at, list).into_iter().flatten().filter(depends);
         world
             .declared
@@ -106,15 +121,23 @@ fn with(mut row: Value, more: &Value) -> Value {
 
 fn put(world: &mut World, at: usize, path: &[&str], body: Value) -> Option<()> {
     match path {
-        ["exchanges", vhost, name] => add(
+        [list @ ("exchanges" | "operator-policies"), vhost, name] => add(
             world,
-            "exchanges",
+            list,
             with(body, &json!({ "vhost": vhost, "name": name })),
         ),
-        ["permissions", vhost, user] => add(
+        [list @ ("permissions" | "topic-permissions"), vhost, user] => add(
             world,
-            "permissions",
+            list,
             with(body, &json!({ "vhost": vhost, "user": user })),
+        ),
+        ["parameters", component, vhost, name] => add(
+            world,
+            "parameters",
+            with(
+                body,
+                &json!({ "component": component, "vhost": vhost, "name": name }),
+            ),
         ),
         ["users", name] => {
             let tags: Vec<&str> = text(&body, "tags")
@@ -163,6 +186,7 @@ fn get(world: &World, at: usize, path: &[&str]) -> Option<Answer> {
                 .collect(),
             );
         }
+        ["shovels"] => return Some(shovels(world, at).collect()),
         _ => {}
     }
     let all = rows(world, at, list)
@@ -181,10 +205,17 @@ fn get(world: &World, at: usize, path: &[&str]) -> Option<Answer> {
                 &json!({ "password_hash": "", "hashing_algorithm": "" }),
             ))
         }),
-        ["vhosts", _] | ["exchanges" | "permissions", _, _] => {
-            found.next().map_or_else(absent, |it| Answer::of(&it))
-        }
+        ["vhosts", _]
+        | ["exchanges" | "permissions" | "operator-policies", _, _]
+        | ["parameters", _, _, _] => found.next().map_or_else(absent, |it| Answer::of(&it)),
         _ => found.collect(),
+    })
+}
+
+fn shovels(world: &World, at: usize) -> impl Iterator<Item = Value> {
+    let parameters = rows(world, at, "parameters").into_iter().flatten();
+    parameters.filter(|row| text(row, "component") == "shovel").map(|row| {
+        json!({ "name": text(&row, "name"), "vhost": text(&row, "vhost"), "type": "dynamic", "state": "running", "node": world.host(0).map(|host| &host.node) })
     })
 }
 
@@ -207,7 +238,10 @@ pub(super) fn answer(
         }
         (
             "DELETE",
-            ["users" | "vhosts", _] | ["exchanges" | "permissions", _, _] | ["bindings", ..],
+            ["users" | "vhosts", _]
+            | ["exchanges" | "permissions" | "operator-policies", _, _]
+            | ["parameters" | "topic-permissions", _, _, _]
+            | ["bindings", ..],
         ) => remove(world, at, path),
         ("PUT" | "POST", _) => put(world, at, path, serde_json::from_str(body).ok()?)?,
         _ => return None,

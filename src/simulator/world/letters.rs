@@ -101,6 +101,9 @@ impl World {
         let own;
         let to = match &call.to {
             Destination::Queue(to) => to,
+            Destination::Elsewhere(_) => {
+                return Progress::Ended(Reply::fails(1, "the demo has only one virtual host"));
+            }
             Destination::Exchange | Destination::OwnQueue => {
                 let Some(name) = died_in(call.from.0.raw()) else {
                     let words = format!(

@@ -73,7 +73,8 @@ impl World {
 
     pub(super) fn migrate(&mut self, call: &Migration) -> Progress {
         if call.pause.is_some() {
-            self.limits.insert(("vhost".to_owned(), "/".to_owned()), 0);
+            self.limits
+                .insert(["vhost", "/", "max-connections"].map(str::to_owned), 0);
         }
         let names: BTreeSet<&QueueName> = call.queues.iter().map(|it| &it.name).into_set();
         let kind = if call.goal.is_quorum() {

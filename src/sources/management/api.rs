@@ -2,6 +2,7 @@
 
 use super::flow::Watchlist;
 use super::health_tool::HealthTool;
+use super::links::Forwarded;
 use super::members::SharedMembers;
 use super::recent::RecentAnswers;
 use super::rows::queue::ReusedValues;
@@ -26,8 +27,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 
-/// How often a survey repeats a read that the broker has failed.
-const REPEATS: usize = 2;
+/// The pauses before a survey repeats a read that the broker has failed. They outlast a series of deletions.
+const REPEAT_AFTER: [Duration; 3] = [
+    Duration::from_millis(100),
+    Duration::from_millis(500),
+    Duration::from_millis(1500),
+];
 
 /// The management API of all nodes of a cluster.
 #[derive(Debug)]
@@ -59,6 +64,7 @@ pub struct Api {
     pub(super) listing: tokio::sync::RwLock<()>,
     pub(super) recent: RecentAnswers,
     pub(super) members: SharedMembers,
+    pub(super) forwarded: Forwarded,
     /// The surveys under way.
     pub(crate) surveys: Surveys,
     /// The hosts whose addresses lead to another cluster.
@@ -144,6 +150,7 @@ impl Api {
             interval: StatisticsInterval::default(),
             recent: RecentAnswers::default(),
             members: SharedMembers::default(),
+            forwarded: Forwarded::default(),
             listing: tokio::sync::RwLock::default(),
             watchlist: Mutex::default(),
             surveys: Surveys::default(),
@@ -456,10 +463,13 @@ impl Api {
             sees_nodes: !tags::is_tenant(self, host).await?,
         };
         // A list fails if one of its objects is deleted meanwhile (seen on 4.3 with users). A poll just comes again.
-        for _attempt in 0..if self.surveys.any() { REPEATS } else { 0 } {
-            let answer = Box::pin(self.scheduler.get(request, body.clone())).await?;
-            if answer.status != reqwest::StatusCode::INTERNAL_SERVER_ERROR {
-                return Ok(answer);
+        if self.surveys.any() {
+            for pause in REPEAT_AFTER {
+                let answer = Box::pin(self.scheduler.get(request, body.clone())).await?;
+                if answer.status != reqwest::StatusCode::INTERNAL_SERVER_ERROR {
+                    return Ok(answer);
+                }
+                tokio::time::sleep(pause).await;
             }
         }
         self.scheduler.get(request, body).await

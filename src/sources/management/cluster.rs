@@ -123,8 +123,8 @@ pub(crate) struct ThingView<T> {
 }
 
 /// The answer of one node.
-struct NodeAnswer<T> {
-    host: HostName,
+pub(super) struct NodeAnswer<T> {
+    pub(super) host: HostName,
     outcome: Result<T, SourceFailure>,
     /// Whether its cluster is known to contain no other declared node.
     alone: bool,
@@ -170,7 +170,7 @@ impl ClusterView {
     }
 
     /// Tries the nodes in turn until one gives an answer that is valid for the cluster.
-    async fn ask_any<T, F>(&self, question: impl Fn(HostName) -> F) -> NodeAnswer<T>
+    pub(super) async fn ask_any<T, F>(&self, question: impl Fn(HostName) -> F) -> NodeAnswer<T>
     where
         F: Future<Output = Result<T, SourceFailure>>,
     {

@@ -3,7 +3,7 @@
 //! in full, and only their counts are kept.
 
 use super::cluster::OneThing;
-use super::{Api, catalog, expect_ok, parse_aside, queue_list, tags, wire};
+use super::{Api, access, catalog, expect_ok, parse_aside, queue_list, tags, wire};
 use crate::http::Answer;
 use rmqtop_model::queues::depths::FEW;
 use rmqtop_model::{
@@ -30,6 +30,9 @@ impl OneThing for AllOf {
         let spec = self.0;
         if spec.kind == Resource::Flags {
             Box::pin(tags::check_flags(api, host)).await?;
+        }
+        if spec.holds == Holds::Access {
+            return Box::pin(access::list(api, host, spec)).await;
         }
         let path = self.path(api, host).await?;
         let limit = SourceKind::Resources.spec().limit;
@@ -70,7 +73,7 @@ fn name_applications(spec: &ResourceSpec, page: &mut ResourcePage, names: &BTree
 fn parse(spec: &ResourceSpec, answer: &Answer) -> Result<Payload, SourceFailure> {
     let row = |row: &Value| ResourceRow(spec.fields.iter().map(|it| cell(row, it)).collect());
     let mut page = match spec.holds {
-        Holds::Them => wire::rows(answer, |it| Some(row(&wire::exactly(it)?)))?,
+        Holds::Them | Holds::Access => wire::rows(answer, |it| Some(row(&wire::exactly(it)?)))?,
         Holds::Queues(of) => {
             let mut page = wire::rows(answer, |it| {
                 let queue: Value = wire::exactly(it)?;
@@ -129,10 +132,10 @@ impl AllOf {
                 Err(SourceFailure::new(FailureKind::TooLarge, text))
             }
             (Holds::Definitions, _) => Ok(path.to_owned()),
-            (Holds::Them | Holds::Queues(_), _) if has_few => {
+            (Holds::Them | Holds::Access | Holds::Queues(_), _) if has_few => {
                 Ok(format!("{path}?columns=type,{columns}"))
             }
-            (Holds::Them | Holds::Queues(_), _) => {
+            (Holds::Them | Holds::Access | Holds::Queues(_), _) => {
                 Ok(format!("{path}?disable_stats=true&columns=type,{columns}"))
             }
         }
@@ -148,7 +151,7 @@ fn counted(parts: &BTreeMap<String, &RawValue>) -> impl Iterator<Item = Value> {
     })
 }
 
-fn cell(row: &Value, field: &ResourceField) -> Cell {
+pub(super) fn cell(row: &Value, field: &ResourceField) -> Cell {
     let Some(value) = row.pointer(field.from) else {
         return Cell::Unknown;
     };

@@ -115,6 +115,10 @@ impl SampleReader {
                 ),
                 query.minutes.min(60),
             ),
+            Some(Subject::Vhost(vhost)) => (
+                format!("vhosts/{}", encoded(vhost.0.raw())),
+                query.minutes.min(60),
+            ),
             _ => ("overview".to_owned(), query.minutes),
         };
         let mut samples = ChartSeries::default();

@@ -29,6 +29,7 @@ use crate::hosts::services::Services;
 use crate::hosts::sudo::Sudo;
 use crate::keepalived::Keepalived;
 use crate::keepalived::vip::Addresses;
+use crate::management::ClientProperties;
 use crate::management::samples::SampleReader;
 use crate::management::{
     AllOf, Api, ClusterView, ExposureReader, Flow, InsideNode, Logins, NodeView, OneNode, OneQueue,
@@ -43,6 +44,7 @@ use rmqtop_commands::{Peer, Salt};
 use rmqtop_connections::OverNetwork;
 use rmqtop_connections::{Cluster, Observe, Way};
 use rmqtop_model::IntoTree;
+use rmqtop_model::Resource;
 use rmqtop_model::{
     Access, Aim, FailureKind, HostEntry, HostName, Inventory, NodeName, Observation, QueuePage,
     Script, SourceFailure, SourceId, SourceKind, Subject,
@@ -359,11 +361,23 @@ impl Fleet {
                 ThingView::new(api, InsideNode(node.clone())),
                 &self.api,
             )]
-        } else if let Subject::Resources(kind) = thing {
+        } else if let Subject::Connection(name) = thing {
             vec![WithLogin::wrap(
-                ThingView::new(api, AllOf(kind.spec())),
+                ThingView::new(api, ClientProperties(name.clone())),
                 &self.api,
             )]
+        } else if let Subject::Resources(kind) = thing {
+            // Rights are shown beside those who have them.
+            let kinds = if *kind == Resource::Access {
+                vec![*kind, Resource::Users, Resource::Vhosts]
+            } else {
+                vec![*kind]
+            };
+            let view = |kind: Resource| ThingView::new(Arc::clone(&api), AllOf(kind.spec()));
+            kinds
+                .into_iter()
+                .map(|kind| WithLogin::wrap(view(kind), &self.api))
+                .collect()
         } else if let Subject::Object(query) = thing {
             vec![WithLogin::wrap(
                 ThingView::new(api, query.clone()),

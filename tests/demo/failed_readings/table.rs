@@ -31,7 +31,7 @@ pub(super) struct Row {
 
 /// What is planned.
 pub(super) enum Subject {
-    Plan(Action),
+    Plan(Box<Action>),
     Resume(RunId),
 }
 
@@ -146,7 +146,7 @@ impl Row {
         }
         let subject = match self.command.strip_prefix("resume ") {
             Some(rest) => Subject::Resume(run_until(&demo, &line, rest.split(' ').next()).await),
-            None => Subject::Plan(typed(&line)),
+            None => Subject::Plan(Box::new(typed(&line))),
         };
         demo.simulation.stage.with(|world| self.add_hazards(world));
         demo.simulation.stage.skip(Duration::from_secs(10));

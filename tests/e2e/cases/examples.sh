@@ -133,14 +133,14 @@ case_a_broker_behind_forwarded_ports_is_checked_and_read() {
 }
 
 case_the_tutorial_builds_a_cluster_and_drills_its_failover() {
-    local host page=$E2E_DIR/../../docs/tutorial.md
+    local host page=$E2E_DIR/../../docs/new-cluster.md
     new_lab --blank
     for host in "${LAB_HOSTS[@]}"; do eventually 90 "the broker of $host runs" app_runs "$host"; done
     prepare_ssh
     mkdir -p "$CASE_DIR/config/rmqtop"
     # shellcheck disable=SC2016 # Markdown's fences
     sed -n '/^```toml/,/^```$/{/^```/!p}' "$page" > "$CASE_DIR/config/rmqtop/config.toml"
-    play_page docs/tutorial.md '^$'
+    play_page docs/new-cluster.md '^$'
     expect_members "$THREE" node1 node2 node3
     expect "admin is the administrator" grep -qE '^admin\s+\[administrator\]' <(ctl node1 list_users)
     expect "unroutable messages are counted" grep -qE 'drop_unroutable_metric\s+enabled' <(ctl node1 list_feature_flags)

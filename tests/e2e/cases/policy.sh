@@ -98,7 +98,7 @@ case_policies_and_mirrors_are_seen_among_very_many_queues() {
     ctl node1 set_operator_policy -p many limit '1000$' '{"max-length":50}' --apply-to queues
     expect_done policy-set cap --vhost many --pattern '000$' --definition '{"max-length":99}'
     expect "where it applies" says 'cap is in force on 2 queues'
-    expect "the operator policy" says 'an operator policy applies too'
+    expect "the operator policy" says 'applies too, and the lower limit wins'
     if has_mirrors; then
         expect_done policy-set ha-two --pattern '^mail' --definition "$HA_TWO"
         eventually 20 "its mirror lags" has_replicas mail '1/2 in sync'

@@ -8,7 +8,7 @@ from itertools import islice
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
-USAGE = "usage: numbered.py ADDRESS[:PORT] fill|confirm|await|count|drain|list|first QUEUE MESSAGES"
+USAGE = "usage: numbered.py ADDRESS[:PORT][/VHOST] fill|confirm|await|count|drain|list|first QUEUE MESSAGES"
 SIZE = 1000
 PATIENCE_SECONDS = 1800
 
@@ -92,8 +92,9 @@ def main() -> None:
     if len(sys.argv) != 5 or sys.argv[2] not in verbs:
         sys.exit(USAGE)
     address, verb, queue, messages = sys.argv[1:]
+    address, _, vhost = address.partition("/")
     host, _, port = address.partition(":")
-    with pika.BlockingConnection(pika.ConnectionParameters(host, int(port or 5672), heartbeat=0)) as connection:
+    with pika.BlockingConnection(pika.ConnectionParameters(host, int(port or 5672), vhost or "/", heartbeat=0)) as connection:
         verbs[verb](connection.channel(), queue, int(messages))
         if verb == "await":
             # In microseconds, and before the connection is closed, which is not part of the wait.

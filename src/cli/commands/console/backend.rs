@@ -38,6 +38,10 @@ pub(super) struct EngineBackend {
 }
 
 impl Backend for EngineBackend {
+    fn editor_shell(&self) -> std::process::Command {
+        rmqtop_connections::system::command("sh")
+    }
+
     #[expect(clippy::wildcard_enum_match_arm, reason = "`obey` has the others")]
     fn perform(&mut self, effect: Effect, app: &App) -> Reply {
         let engine = self.site.engine.clone();

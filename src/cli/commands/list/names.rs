@@ -21,6 +21,7 @@ const WITHOUT_SUBCOMMAND: &[&str] = &[
     "applications",
     "publishers",
     "readers",
+    "links",
     "haproxy",
     "vip",
 ];

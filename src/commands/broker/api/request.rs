@@ -20,6 +20,18 @@ pub struct Request {
     /// What the body of a user gains when it is sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
+    /// What the URIs in the body of a link gain when it is sent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_login: Option<LinkLogin>,
+}
+
+/// The URIs of a link keep the passwords that the broker has stored, except for one user.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct LinkLogin {
+    /// Who gets a new password.
+    pub user: Option<String>,
+    #[serde(skip)]
+    pub password: Withheld<Option<String>>,
 }
 
 /// A request for a user that has no password clears the user's password.
@@ -91,6 +103,7 @@ impl Request {
             disrupts: Vec::new(),
             is_repeatable: false,
             password: None,
+            link_login: None,
         }
     }
 

@@ -45,16 +45,17 @@ impl Destinations<'_> {
         history: &Message,
     ) -> Result<Parcel, Stay> {
         let properties = unspent(&delivery.properties, Some(self.user));
-        let audience = match self.to {
-            Destination::Queue(to) => {
-                let direct = Parcel::direct(to.clone(), scheduled_for(to, properties));
-                return match self.leg {
-                    Some(leg) => self.on_leg(leg, direct, (delivery, history)).await,
-                    None => self.moved(from, direct, delivery).await,
-                };
-            }
-            Destination::Exchange => Audience::Bound,
-            Destination::OwnQueue => Audience::Own,
+        if let Some(to) = self.to.queue() {
+            let direct = Parcel::direct(to.clone(), scheduled_for(to, properties));
+            return match self.leg {
+                Some(leg) => self.on_leg(leg, direct, (delivery, history)).await,
+                None => self.moved(from, direct, delivery).await,
+            };
+        }
+        let audience = if *self.to == Destination::Exchange {
+            Audience::Bound
+        } else {
+            Audience::Own
         };
         let (death, properties) = match history.origin() {
             Some(origin) => (

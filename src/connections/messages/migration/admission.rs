@@ -91,9 +91,11 @@ impl Migrator<'_> {
                 ConnectError::Unreachable(_) | ConnectError::Login(_) => {
                     Ended::Lost(error.to_string())
                 }
-                ConnectError::OtherName(_) | ConnectError::OtherBroker | ConnectError::Unproved => {
-                    Ended::Refused(format!("{}: {error}", self.at))
-                }
+                ConnectError::OtherName(_)
+                | ConnectError::OtherBroker
+                | ConnectError::Unproved
+                | ConnectError::NoTarget(_)
+                | ConnectError::NoHost(_) => Ended::Refused(format!("{}: {error}", self.at)),
             })
     }
 

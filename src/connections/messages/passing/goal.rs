@@ -2,7 +2,8 @@
 //! themselves count.
 
 use super::{Moved, Transfer};
-use crate::messages::Ended;
+use crate::messages::{Ended, count};
+use lapin::Connection;
 use rmqtop_commands::messages::replayed;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -26,17 +27,24 @@ impl Transfer<'_> {
     }
 
     /// How many more messages the source has than it would if none had come.
-    async fn surplus(&mut self) -> Option<u64> {
-        let (now, _) = self.destinations.count(&self.call.from).await?;
+    async fn surplus(&mut self, connection: &Connection) -> Option<u64> {
+        let now = if self.call.to.elsewhere().is_some() {
+            let channel = connection.create_channel().await.ok()?;
+            let found = count(&channel, &self.call.from.0.raw().into()).await.ok()?;
+            channel.close(200, "done".into()).await.ok()?;
+            u64::from(found.message_count())
+        } else {
+            self.destinations.count(&self.call.from).await?.0
+        };
         let left = self.source.began_with()?.saturating_sub(self.moved);
         Some(now.saturating_sub(left))
     }
 
     /// A move is done if its source has fewer messages or its target shows them. Consumers may reject a
     /// replayed letter again, so a replay fails only if none has stayed away.
-    pub(super) async fn prove_goal(&mut self) -> Result<Moved, Ended> {
+    pub(super) async fn prove_goal(&mut self, connection: &Connection) -> Result<Moved, Ended> {
         let (from, moved, is_replay) = (self.call.from.clone(), self.moved, self.is_replay());
-        let Some(mut surplus) = self.surplus().await.filter(|_| moved > 0) else {
+        let Some(mut surplus) = self.surplus(connection).await.filter(|_| moved > 0) else {
             return Ok(Moved::All);
         };
         if (surplus == 0 && !is_replay) || self.destinations.have_got(moved).await {
@@ -48,7 +56,7 @@ impl Transfer<'_> {
         }
         for _ in 0..RECOUNTS {
             sleep(RETURN_PAUSE).await;
-            match self.surplus().await {
+            match self.surplus(connection).await {
                 Some(more) if more > surplus => surplus = more,
                 Some(_) | None => break,
             }

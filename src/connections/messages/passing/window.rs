@@ -10,7 +10,6 @@ use crate::messages::scanning::Scan;
 use crate::messages::source::{Held, Settled, Source};
 use futures_util::future::join;
 use lapin::Connection;
-use rmqtop_commands::Destination;
 use rmqtop_commands::messages::HELD;
 use rmqtop_model::Ordered;
 
@@ -111,7 +110,7 @@ impl Transfer<'_> {
                 self.unsettled = window.parcels.len();
                 Box::pin(
                     self.publisher
-                        .send_ahead(connection, &bodies(&window.parcels)),
+                        .send_ahead(self.destinations.connection(), &bodies(&window.parcels)),
                 )
                 .await;
             }
@@ -119,7 +118,7 @@ impl Transfer<'_> {
         }
         let fault = self.deliver(window.chosen, window.passed).await?;
         match self
-            .pass_on(connection, window.parcels)
+            .pass_on(window.parcels)
             .await?
             .or(fault)
             .or(window.full)
@@ -207,24 +206,20 @@ impl Transfer<'_> {
     }
 
     fn has_one_target(&self) -> bool {
-        matches!(self.call.to, Destination::Queue(_))
+        self.call.to.queue().is_some()
     }
 
     /// Publishes the messages, and acknowledges those that the broker confirms; the others stay.
     /// Returns why the move cannot go on, if it cannot. Dead letters go to different places, so one that
     /// is plainly refused does not stop the others.
-    async fn pass_on(
-        &mut self,
-        connection: &Connection,
-        parcels: Vec<(Held, Parcel)>,
-    ) -> Result<Option<String>, Ended> {
+    async fn pass_on(&mut self, parcels: Vec<(Held, Parcel)>) -> Result<Option<String>, Ended> {
         if parcels.is_empty() {
             self.others.extend(self.source.unsubscribe().await?);
             return Ok(None);
         }
         self.unsettled = parcels.len();
         let bodies = bodies(&parcels);
-        let publish = Box::pin(self.publisher.send(connection, &bodies));
+        let publish = Box::pin(self.publisher.send(self.destinations.connection(), &bodies));
         let (receipts, late) = join(publish, Box::pin(self.source.unsubscribe())).await;
         self.others.extend(late?);
         let receipts = receipts?;

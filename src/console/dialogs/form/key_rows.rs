@@ -6,6 +6,7 @@ use crate::state::msg::KeyPress;
 use crokey::key;
 use rmqtop_forecast::policies::guide::{self, GUIDES};
 use rmqtop_forecast::{Guide, ValueFault};
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::definitions::policy::keys;
 use rmqtop_model::{ApplyTo, Definition, IntoTree, Keys, Ordered, PolicyFault, Shown, Version};
 use serde_json::Value;
@@ -93,6 +94,7 @@ pub struct KeyRows {
     pub(crate) search: Field,
     pub(crate) version: Option<Version>,
     apply_to: ApplyTo,
+    layer: PolicyLayer,
     rows: Vec<KeyRow>,
 }
 
@@ -102,6 +104,7 @@ impl KeyRows {
             search: Field::default(),
             version: None,
             apply_to: ApplyTo::All,
+            layer: PolicyLayer::Ordinary,
             rows: Vec::new(),
         };
         keys.replace(Definition::parse(json).map_or_default(|definition| definition.keys()));
@@ -136,7 +139,13 @@ impl KeyRows {
     }
 
     /// Lists only the keys for these objects and this release. A release stays known while the brokers are silent.
-    pub(super) fn restrict(&mut self, apply_to: ApplyTo, version: Option<Version>) {
+    pub(super) fn restrict(
+        &mut self,
+        layer: PolicyLayer,
+        apply_to: ApplyTo,
+        version: Option<Version>,
+    ) {
+        self.layer = layer;
         self.apply_to = apply_to;
         self.version = version.or(self.version.take());
     }
@@ -156,7 +165,9 @@ impl KeyRows {
             let key = row.guide.and_then(Guide::key);
             row.is_pinned
                 || key.is_some_and(|key| {
-                    key.exists_in(self.version.as_ref()) && key.is_for(self.apply_to)
+                    key.exists_in(self.version.as_ref())
+                        && key.is_for(self.apply_to)
+                        && (self.layer == PolicyLayer::Ordinary || key.is_for_operators())
                 })
         });
         let mut found: Vec<&KeyRow> = offered

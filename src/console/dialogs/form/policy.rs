@@ -12,6 +12,7 @@ use crate::state::policies::KEEP;
 use crokey::key;
 use rmqtop_forecast::policies::in_force::previewed;
 use rmqtop_forecast::{Exposure, Safeguards};
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::{ApplyTo, Definition, IntoTree, Keys, Model, Moment, PolicyRule, Shown};
 use rmqtop_runbooks::{Action, Asking, Choice, Fault, Runbook};
 use serde_json::Value;
@@ -95,7 +96,7 @@ impl Form {
 
     /// Takes the keys of `rule`, if this is its editor.
     pub(crate) fn define(&mut self, rule: &PolicyRule) {
-        let is_own = matches!(self.action(), Ok(Action::PolicySet { rule: own }) if own.is(&rule.vhost, &rule.name));
+        let is_own = matches!(self.action(), Ok(Action::PolicySet { rule: own, operator: None }) if own.is(&rule.vhost, &rule.name));
         if let Some(keys) = self.key_rows_mut().filter(|_| is_own) {
             keys.replace(rule.definition.keys());
             self.go_to_line(0);
@@ -119,6 +120,9 @@ impl Form {
         let apply_to = choices
             .get(*at)
             .and_then(|kind| ApplyTo::parse(&kind.value).ok());
+        let layer = self
+            .input("operator")
+            .map_or(PolicyLayer::Ordinary, |_| PolicyLayer::Operator);
         let line = self.key_line();
         let Some(keys) = self.key_rows_mut() else {
             return;
@@ -126,7 +130,11 @@ impl Form {
         let focused = line
             .and_then(|line| keys.row_at(line))
             .map(|row| row.name.clone());
-        keys.restrict(apply_to.unwrap_or_default(), model.capability(now).version);
+        keys.restrict(
+            layer,
+            apply_to.unwrap_or_default(),
+            model.capability(now).version,
+        );
         if let Some(line) = focused.map(|name| keys.line_of(&name)) {
             self.go_to_line(line);
         }
@@ -234,7 +242,11 @@ impl Form {
 
 /// What the policy of a complete form takes from the queues that are previewed.
 pub(super) fn exposure(action: Option<&Action>, model: &Model, now: Moment) -> Exposure {
-    let Some(Action::PolicySet { rule }) = action else {
+    let Some(Action::PolicySet {
+        rule,
+        operator: None,
+    }) = action
+    else {
         return Exposure::default();
     };
     Safeguards::new(model, &rule.vhost, previewed(model).0, now).after_setting(rule)

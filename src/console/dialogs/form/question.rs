@@ -21,6 +21,8 @@ pub struct FormField {
     pub hints: Vec<Hint>,
     /// Completions of the text before the cursor; `tab` takes the first.
     pub completions: Vec<Completion>,
+    /// Whether the operator has pressed a key in it.
+    is_edited: bool,
 }
 
 /// An answer.
@@ -78,6 +80,7 @@ impl FormField {
             input,
             hints: Vec::new(),
             completions: Vec::new(),
+            is_edited: false,
         }))
     }
 
@@ -205,12 +208,16 @@ impl FormField {
     }
 
     pub(super) fn key(&mut self, press: KeyPress, row: usize) {
+        let was_edited = std::mem::replace(&mut self.is_edited, true);
         match &mut self.input {
             Input::Text(field) => {
-                // A number replaces a default of 0.
-                if (field.text(), field.before()) == ("0", "0")
-                    && press.typed.is_some_and(|it| it.is_ascii_digit())
-                {
+                // A number replaces a default of 0, and a name the virtual host that was offered.
+                let is_replaced = match (field.text(), press.typed) {
+                    ("0", Some(typed)) => typed.is_ascii_digit() && field.before() == "0",
+                    (_, Some(_)) => self.arg.key == "vhost" && !was_edited,
+                    _ => false,
+                };
+                if is_replaced {
                     field.replace_before("");
                 }
                 let _edit: Edit = field.key(press);

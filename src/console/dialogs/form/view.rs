@@ -322,6 +322,9 @@ fn bottom(scene: &Scene<'_>, form: &Form, room: usize) -> Lines {
     if form.fields.iter().map(FormField::rows).sum::<usize>() > 1 {
         keys.push("up/down move");
     }
+    if form.has_body() {
+        keys.push("ctrl-o $EDITOR");
+    }
     keys.push(if form.discards() {
         "esc discards"
     } else {

@@ -112,6 +112,15 @@ fn entry_row(
             "Opens the pane with this filter.",
             Availability::Enabled,
         ),
+        PaletteEntry::Scope(Some(_)) => {
+            (None, "Shows only this virtual host.", Availability::Enabled)
+        }
+        PaletteEntry::Scope(None) => (None, "Shows all virtual hosts.", Availability::Enabled),
+        PaletteEntry::CommandLine(..) => (
+            None,
+            "Shows the plan of this command.",
+            Availability::Enabled,
+        ),
         PaletteEntry::NoOtherCluster => (None, NO_OTHER_CLUSTER, Availability::Enabled),
         PaletteEntry::Scenario(scenario) => {
             let name = scene.span(Role::Text, format!("{:<SCENARIOS$}", entry.name()));

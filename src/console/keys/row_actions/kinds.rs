@@ -1,5 +1,6 @@
 //! The action keys, and the kind of row that each is for.
 
+use super::ObjectAction;
 use crate::keys::command::Command;
 
 /// An action key.
@@ -20,6 +21,7 @@ pub(crate) enum RowAction {
     PolicyNew,
     PolicyEdit,
     PolicyClear,
+    OperatorPolicyNew,
     ServerDrain,
     ServerDisable,
     ServerWeight,
@@ -39,6 +41,7 @@ pub(crate) enum RowAction {
     MessageDelete,
     MessageEdit,
     ClientClose,
+    Object(ObjectAction),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +53,13 @@ pub(crate) enum RowKind {
     Queue,
     Message,
     Client,
+    Link,
+    /// A user or a virtual host.
+    Owner,
+    /// A permission, a topic permission or a limit.
+    Grant,
+    Exchange,
+    Binding,
 }
 
 impl RowKind {
@@ -63,6 +73,11 @@ impl RowKind {
             Self::Queue => "a queue (<queues>)",
             Self::Message => "a message (<look>)",
             Self::Client => "a client (<connections>)",
+            Self::Link => "a link (<links>)",
+            Self::Owner => "a user or a virtual host (<users>)",
+            Self::Exchange => "an exchange (<exchanges>)",
+            Self::Binding => "a binding (<bindings>)",
+            Self::Grant => "a permission (<users>)",
         }
     }
 }
@@ -77,7 +92,10 @@ impl RowAction {
             | Self::NodeForget
             | Self::NodeType
             | Self::NodeDrain => RowKind::Node,
-            Self::PolicyNew | Self::PolicyEdit | Self::PolicyClear => RowKind::Policy,
+            Self::PolicyNew | Self::PolicyEdit | Self::PolicyClear | Self::OperatorPolicyNew => {
+                RowKind::Policy
+            }
+            Self::Object(action) => action.row(),
             Self::ServerDrain | Self::ServerDisable | Self::ServerWeight => RowKind::Server,
             Self::VipMove | Self::VipDrill => RowKind::Vip,
             Self::QueueLook
@@ -104,6 +122,9 @@ impl RowAction {
             (Command::Edit, RowKind::Queue) => Some(Self::QueuePolicy),
             (Command::Edit, RowKind::Server) => Some(Self::ServerWeight),
             (Command::Edit, RowKind::Message) => Some(Self::MessageEdit),
+            (Command::Edit, RowKind::Link) => Some(Self::Object(ObjectAction::LinkEdit)),
+            (Command::Edit, RowKind::Owner) => Some(Self::Object(ObjectAction::OwnerEdit)),
+            (Command::Edit, RowKind::Grant) => Some(Self::Object(ObjectAction::GrantEdit)),
             (Command::Look, RowKind::Queue) => Some(Self::QueueLook),
             (Command::Look, RowKind::Message) => Some(Self::MessagesMore),
             _ => None,

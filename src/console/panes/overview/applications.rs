@@ -21,6 +21,13 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
         .applications()
         .iter()
         .filter(|row| !row.connections.is_empty())
+        .filter(|row| {
+            scene
+                .app
+                .scope
+                .as_ref()
+                .is_none_or(|scope| row.vhosts.contains(scope))
+        })
         .collect();
     if rows.is_empty() || !scene.app.shows_busiest_applications() {
         return area;

@@ -143,7 +143,7 @@ impl<'a> QueuesSheet<'a> {
         let shown = || visible.iter();
         let title = title(scene, shown().map(|(_, line)| line.members.len()).sum());
         let names = shown()
-            .map(|(_, row)| text::width(&name(row)))
+            .map(|(_, row)| text::width(&name(row, scene)))
             .chain([text::width(&title)])
             .max();
         let names = u16::try_from(names.unwrap_or(0))
@@ -167,7 +167,7 @@ impl<'a> QueuesSheet<'a> {
                 buf,
                 at,
                 scene,
-                (&name(row), Role::Text, names),
+                (&name(row, scene), Role::Text, names),
                 |_, cell| cell(&row.row, scene),
                 consumers(row, scene),
             );
@@ -213,8 +213,8 @@ fn draw_row(
     paint::fitted(buf, place(x, at.width), scene, rest);
 }
 
-fn name(line: &Line) -> String {
-    if line.is_parked() || line.row.vhost.0.raw() == "/" {
+fn name(line: &Line, scene: &Scene<'_>) -> String {
+    if line.is_parked() || scene.app.scope.is_some() || line.row.vhost.0.raw() == "/" {
         return line.name();
     }
     format!("{} ({})", line.name(), line.row.vhost)
@@ -231,7 +231,11 @@ fn title(scene: &Scene<'_>, shown: usize) -> String {
     if let Some(at) = scene.app.changes.depth.swept_at.or(listed_at) {
         return format!("QUEUE {} ago", format::short_age(scene.at.since(at)));
     }
-    let all = list.last().map_or(0, |page| page.rows.len());
+    let rows = list.last().into_iter().flat_map(|page| &page.rows);
+    let all = match &scene.app.scope {
+        Some(scope) => rows.filter(|row| row.vhost == *scope).count(),
+        None => list.last().map_or(0, |page| page.rows.len()),
+    };
     if shown < all {
         format!("QUEUE {shown} of {}", format::count(all as u64))
     } else {
@@ -277,7 +281,7 @@ fn consumers(line: &Line, scene: &Scene<'_>) -> Vec<Span<'static>> {
     ) {
         (Some(name), ..) => name.to_string(),
         (_, Some(laggard), _) => laggard,
-        _ if line.is_parked() => format!("nobody; the fullest is {}", first.name),
+        _ if line.is_parked() => "nobody".to_owned(),
         (.., Some(0)) if spans.is_empty() => "nobody".to_owned(),
         (.., Some(0) | None) => String::new(),
         // The names are read less often than the count.

@@ -1,4 +1,4 @@
-//! The queues of the Overview, ranked by what is happening: trouble, then growth, then traffic. A family shares a line,
+//! The queues of the Overview, ranked by what is happening: trouble, then growth, then backlogs, then traffic. A family shares a line,
 //! and so do the parked queues.
 
 use crate::state::App;
@@ -17,6 +17,11 @@ use std::collections::HashMap;
 const LINES: usize = 30;
 /// Fewer new messages are no growth.
 const LEAST_GROWTH: u64 = 10;
+/// So many ready messages are a backlog. A busy queue needs more, or it would jump around.
+const LEAST_BACKLOG: u64 = 10;
+const LEAST_BUSY_BACKLOG: u64 = 100;
+/// How many of the queues that nobody reads get a line of their own. The others would push out the traffic.
+const FULLEST_PARKED: usize = 5;
 /// What remains of a rate after each list. A slow queue has a rate of zero in most lists, and must not jump around.
 const FADING: f64 = 0.95;
 const FAINT: f64 = 0.02;
@@ -28,6 +33,7 @@ enum State {
     Parked,
     Waiting,
     Moving,
+    Backlog,
     /// For a stream: a reader is behind.
     Growing,
     Unwell,
@@ -41,6 +47,8 @@ struct Candidate<'a> {
     state: State,
     /// Orders the queues of one state.
     weight: f64,
+    /// Messages per second, lately.
+    rate: f64,
 }
 
 /// A queue, or several with their figures added up.
@@ -64,6 +72,12 @@ pub(crate) struct Ranking {
     basis: Option<[u64; 4]>,
 }
 
+impl Ranking {
+    pub(crate) fn forget(&mut self) {
+        self.basis = None;
+    }
+}
+
 fn sum<T: std::ops::Add<Output = T>>(
     members: &[QueueRow],
     figure: fn(QueueFigures) -> Option<T>,
@@ -76,8 +90,16 @@ fn sum<T: std::ops::Add<Output = T>>(
 
 impl Line {
     fn single(queue: &Candidate<'_>) -> Self {
+        let mut row = queue.row.clone();
+        // The broker keeps no rates for the clients of a stream, but its growth shows what they publish.
+        if row.is_stream() && row.figures().published.is_none() && queue.rate > FAINT {
+            row.count(QueueFigures {
+                published: Some(queue.rate),
+                ..row.figures()
+            });
+        }
         Self {
-            row: queue.row.clone(),
+            row,
             subject: Subject::queue(&queue.row.vhost, &queue.row.name),
             members: vec![queue.row.clone()],
             state: queue.state,
@@ -154,7 +176,7 @@ fn fold(queues: Vec<Candidate<'_>>) -> Vec<Line> {
     }
     let groups = family::group(&others, |queue| {
         let trouble = (
-            queue.state.max(State::Moving),
+            queue.state.max(State::Backlog),
             queue.flag.map(|flag| flag.rule),
         );
         (
@@ -214,66 +236,75 @@ impl App {
             .collect()
     }
 
+    /// The fingerprints of the streams that have a reader far behind.
+    fn streams_behind(&self, at: Moment) -> Vec<u64> {
+        let readers = self.model.readers(at).into_iter();
+        readers
+            .filter(|reader| reader.lag >= Some(BEHIND))
+            .map(|reader| fingerprint(reader.vhost.0.raw(), reader.stream.0.raw()))
+            .collect()
+    }
+
     /// Judges every queue, and notes its rate in `rates`.
     fn candidates(&self, rates: &mut HashMap<u64, f64>, at: Moment) -> Vec<Candidate<'_>> {
         let flags = self.flags.of_queues();
         let growth = self.growth(at);
-        let behind = self
-            .model
-            .readers(at)
-            .into_iter()
-            .filter(|reader| reader.lag >= Some(BEHIND));
-        let behind: Vec<u64> = behind
-            .map(|reader| fingerprint(reader.vhost.0.raw(), reader.stream.0.raw()))
-            .collect();
+        let behind = self.streams_behind(at);
         let rows = self
             .model
             .queues
             .last()
             .into_iter()
             .flat_map(|page| &page.rows);
-        rows.map(|row| {
-            let key = row.fingerprint();
-            let figures = row.figures();
-            let flag = flags.get(&key).copied();
-            let grows = growth.get(&key).copied();
-            // A stream keeps what was read, so its growth is its traffic.
-            let held = figures
-                .messages
-                .or(figures.ready)
-                .filter(|_| !row.is_stream())
-                .unwrap_or(0);
-            let earlier = self
-                .ranking
-                .rates
-                .get(&key)
-                .map(|rate| rate * FADING)
-                .filter(|_| !self.model.counts_apart);
-            let rate = [figures.published, figures.delivered, earlier, grows]
-                .into_iter()
-                .flatten()
-                .fold(0.0, f64::max);
-            if rate > FAINT {
-                rates.insert(key, rate);
-            }
-            let (state, weight) = match (flag, grows) {
-                (Some(flag), _) => (State::Flagged(flag.severity), held as f64),
-                _ if !is_well(row) => (State::Unwell, held as f64),
-                _ if behind.contains(&key) => (State::Growing, rate),
-                (_, Some(growth)) if held > 0 => (State::Growing, growth),
-                _ if rate > FAINT => (State::Moving, rate),
-                _ if held == 0 => (State::Empty, 0.0),
-                _ if figures.consumers == Some(0) => (State::Parked, held as f64),
-                _ => (State::Waiting, held as f64),
-            };
-            Candidate {
-                row,
-                flag,
-                state,
-                weight,
-            }
-        })
-        .collect()
+        rows.filter(|row| self.scope.as_ref().is_none_or(|scope| row.vhost == *scope))
+            .map(|row| {
+                let key = row.fingerprint();
+                let figures = row.figures();
+                let flag = flags.get(&key).copied();
+                let grows = growth.get(&key).copied();
+                // A stream keeps what was read, so its growth is its traffic.
+                let held = figures
+                    .messages
+                    .or(figures.ready)
+                    .filter(|_| !row.is_stream())
+                    .unwrap_or(0);
+                let ready = figures.ready.unwrap_or(held).min(held);
+                let earlier = self
+                    .ranking
+                    .rates
+                    .get(&key)
+                    .map(|rate| rate * FADING)
+                    .filter(|_| !self.model.counts_apart);
+                let rate = [figures.published, figures.delivered, earlier, grows]
+                    .into_iter()
+                    .flatten()
+                    .fold(0.0, f64::max);
+                if rate > FAINT {
+                    rates.insert(key, rate);
+                }
+                let (state, weight) = match (flag, grows) {
+                    (Some(flag), _) => (State::Flagged(flag.severity), held as f64),
+                    _ if !is_well(row) => (State::Unwell, held as f64),
+                    _ if behind.contains(&key) => (State::Growing, rate),
+                    (_, Some(growth)) if held > 0 => (State::Growing, growth),
+                    _ if rate > FAINT && ready >= LEAST_BUSY_BACKLOG => {
+                        (State::Backlog, ready as f64)
+                    }
+                    _ if rate > FAINT => (State::Moving, rate),
+                    _ if held == 0 => (State::Empty, 0.0),
+                    _ if figures.consumers == Some(0) => (State::Parked, held as f64),
+                    _ if ready >= LEAST_BACKLOG => (State::Backlog, ready as f64),
+                    _ => (State::Waiting, held as f64),
+                };
+                Candidate {
+                    row,
+                    flag,
+                    state,
+                    weight,
+                    rate,
+                }
+            })
+            .collect()
     }
 
     /// Ranks the queues again if anything about them has changed.
@@ -290,6 +321,16 @@ impl App {
         }
         let mut rates = HashMap::new();
         let mut queues = self.candidates(&mut rates, at);
+        queues.order_by_key(|queue| rank(queue.state, queue.weight));
+        for queue in queues
+            .iter_mut()
+            .filter(|queue| queue.state == State::Parked)
+            .take(FULLEST_PARKED)
+        {
+            if queue.weight >= LEAST_BACKLOG as f64 {
+                queue.state = State::Backlog;
+            }
+        }
         queues.order_by_key(|queue| rank(queue.state, queue.weight));
         // Finding the families of very many queues would hold up the screen.
         let lines = if model.counts_apart || queues.len() as u64 > depths::FEW {

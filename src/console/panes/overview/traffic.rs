@@ -1,4 +1,4 @@
-//! The Overview's charts of the whole cluster: messages in and out, and messages in queues. Also the one line of
+//! The Overview's charts of the whole cluster, or of the virtual host in scope: messages in and out, and messages in queues. Also the one line of
 //! traffic above a run.
 
 use crate::panes;
@@ -10,13 +10,90 @@ use crate::widgets::paint;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
-use rmqtop_model::MetricsSample;
 use rmqtop_model::metrics::history::SPAN;
 use rmqtop_model::text::format;
 use rmqtop_model::text::words::{self, count};
+use rmqtop_model::{MetricsSample, QueueFigures, QueueRow, Subject, VhostName};
 use std::time::Duration;
 
 pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
+    let (charts, doubt) = match &scene.app.scope {
+        Some(vhost) => (of_vhost(scene, vhost), None),
+        None => of_cluster(scene),
+    };
+    draw_charts(buf, area, scene, &charts, doubt);
+}
+
+fn charts(rates: Vec<Series>, lengths: Vec<Series>) -> [Chart; 2] {
+    [(rates, chart::RATES), (lengths, chart::LENGTHS)].map(|(series, hues)| Chart {
+        series,
+        hues,
+        minutes: None,
+    })
+}
+
+/// The figures are sums over its queues, and the plots are the brokers' samples.
+fn of_vhost(scene: &Scene<'_>, vhost: &VhostName) -> [Chart; 2] {
+    let rows = scene
+        .app
+        .model
+        .queues
+        .last()
+        .into_iter()
+        .flat_map(|page| &page.rows);
+    let queues: Vec<&QueueRow> = rows
+        .filter(|row| row.vhost == *vhost && !row.is_stream())
+        .collect();
+    let series = |name, figure| Series {
+        name,
+        figure,
+        points: Vec::new(),
+    };
+    let rate = |name, of: fn(QueueFigures) -> Option<f64>| {
+        series(
+            name,
+            queues
+                .iter()
+                .filter_map(|row| of(row.figures()))
+                .reduce(|sum, part| sum + part)
+                .map(format::rate),
+        )
+    };
+    let length = |name, of: fn(QueueFigures) -> Option<u64>| {
+        let sum: Option<u64> = queues.iter().map(|row| of(row.figures())).sum();
+        series(
+            name,
+            sum.filter(|_| scene.app.model.queues.last().is_some())
+                .map(format::count),
+        )
+    };
+    let rates = vec![
+        rate("in", |figures| figures.published),
+        rate("out", |figures| figures.delivered),
+    ];
+    let lengths = vec![
+        length("ready", |figures| figures.ready),
+        length("unacked", |figures| figures.unacknowledged),
+    ];
+    chart::lengthened(
+        scene,
+        Some(&Subject::Vhost(vhost.clone())),
+        charts(rates, lengths),
+    )
+}
+
+/// A rate, marked as a lower bound while clients are connected for which the broker keeps none.
+fn least_rate(scene: &Scene<'_>, rate: Option<f64>) -> Option<String> {
+    let sign = if scene.app.model.directory.uncounted.is_empty() {
+        ""
+    } else {
+        ">"
+    };
+    rate.map(|rate| format!("{sign}{}", format::rate(rate)))
+}
+
+/// With what the figures lack.
+fn of_cluster(scene: &Scene<'_>) -> ([Chart; 2], Option<String>) {
     let totals = scene.app.model.figures_of_one_side(scene.at);
     let samples = scene.app.changes.history.samples().iter();
     // A sample beyond the left edge lets the plot reach it.
@@ -33,13 +110,13 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             .collect(),
     };
     let rates = vec![
-        series("in", totals.publish_rate.map(format::rate), |sample| {
+        series("in", least_rate(scene, totals.publish_rate), |sample| {
             sample.publish
         }),
-        series("out", totals.deliver_rate.map(format::rate), |sample| {
+        series("out", least_rate(scene, totals.deliver_rate), |sample| {
             sample.deliver
         }),
-        series("ack", totals.ack_rate.map(format::rate), |sample| {
+        series("ack", least_rate(scene, totals.ack_rate), |sample| {
             sample.ack
         }),
     ];
@@ -52,15 +129,23 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             |sample| sample.unacknowledged,
         ),
     ];
-    let charts = [(rates, chart::RATES), (lengths, chart::LENGTHS)].map(|(series, hues)| Chart {
-        series,
-        hues,
-        minutes: None,
-    });
-    let doubt = doubt(scene, &samples).filter(|_| area.height > 1);
+    (
+        chart::lengthened(scene, None, charts(rates, lengths)),
+        doubt(scene, &samples),
+    )
+}
+
+fn draw_charts(
+    buf: &mut Buffer,
+    area: Rect,
+    scene: &Scene<'_>,
+    charts: &[Chart; 2],
+    doubt: Option<String>,
+) {
+    let doubt = doubt.filter(|_| area.height > 1);
     let mut lines = chart::lines(
         scene,
-        &chart::lengthened(scene, None, charts),
+        charts,
         area.width.saturating_sub(1),
         area.height - u16::from(doubt.is_some()),
     );
@@ -90,8 +175,8 @@ pub(crate) fn draw_line(buf: &mut Buffer, row: Rect, scene: &Scene<'_>) {
             model.waiting_messages(totals.ready).map(format::count),
         ),
         ("unacked", totals.unacknowledged.map(format::count)),
-        ("out", totals.deliver_rate.map(format::rate)),
-        ("in", totals.publish_rate.map(format::rate)),
+        ("out", least_rate(scene, totals.deliver_rate)),
+        ("in", least_rate(scene, totals.publish_rate)),
     ];
     let mut spans = Vec::new();
     for (name, figure) in figures {
@@ -157,7 +242,7 @@ fn doubt(scene: &Scene<'_>, samples: &[&MetricsSample]) -> Option<String> {
             "and {} delayed or held back",
             format::count(withheld)
         ))
-    } else if !model.directory.uncounted.is_empty() {
+    } else if !model.directory.uncounted.is_empty() && totals.publish_rate <= Some(0.0) {
         Some(format!(
             "without {} clients: the broker keeps no rates for them",
             words::and(&model.directory.uncounted)

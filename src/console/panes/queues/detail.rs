@@ -338,12 +338,18 @@ fn set(page: &mut Page<'_>, setting: &QueueSetting) {
         SettingOrigin::OperatorPolicy(name) => format!("operator policy {name}"),
         SettingOrigin::Policies => "a policy".to_owned(),
     };
-    let (role, note) = match setting.counts {
-        Some(true) => (Role::Text, ""),
-        Some(false) => (Role::Dim, ", overridden"),
-        None => (Role::Text, ", set twice: which one applies is not known"),
+    let (role, before, after) = match setting.counts {
+        Some(true) => (Role::Text, "", ""),
+        Some(false) => (Role::Dim, "overridden: ", ""),
+        None => (
+            Role::Text,
+            "",
+            ", set twice: which one applies is not known",
+        ),
     };
-    let value = page.scene.span_raw(role, setting.value.as_str());
-    let origin = page.scene.span_raw(Role::Dim, format!("  {origin}{note}"));
+    let value = page
+        .scene
+        .span_raw(role, format!("{before}{}", setting.value.as_str()));
+    let origin = page.scene.span_raw(Role::Dim, format!("  {origin}{after}"));
     page.fact(setting.key.as_str(), vec![value, origin]);
 }

@@ -16,7 +16,7 @@ pub struct RunNote {
 
 impl RunNote {
     pub fn from_action(action: &Action) -> Self {
-        let policy = if let Action::PolicySet { rule } = action {
+        let policy = if let Action::PolicySet { rule, .. } = action {
             Some(&rule.name)
         } else if let Action::PolicyClear { name, .. } = action {
             Some(name)

@@ -394,10 +394,10 @@ fn in_an_outage_the_menu_opens_on_the_remedy(
     assert_eq!(selected, Some(remedy), "{:#?}", stage.app.findings);
 }
 
-#[rstest]
-fn a_command_with_arguments_is_pointed_to_its_form(#[values("a", ":")] open: &str) {
+#[test]
+fn a_command_with_arguments_is_pointed_to_its_form() {
     let mut stage = third_is(|_| ());
-    stage.types(&format!("{open}stop-node --kill rabbit@rabbit-node3"));
+    stage.types("astop-node --kill rabbit@rabbit-node3");
     let text = stage.text(80, 24);
     assert!(text.contains("type only stop-node; a form"), "{text}");
 }

@@ -28,6 +28,20 @@ const LINES: &[&str] = &[
     "publish shop --key order.new --body-file f",
     "tap --exchange shop --key 'order.#' --match a --limit 5 --for 1m --output f",
     "link-restart relay --vhost shop",
+    "shovel-set relay --vhost shop --from a --to b --to-vhost far --ack-mode no-ack",
+    "shovel-set relay --from-exchange a --from-key k --to-exchange b --to-key l --to-cluster new --user app --password-file f",
+    "shovel-set relay --from-url amqp://app@one/shop --to-url amqps://app@two",
+    "shovel-delete relay --vhost shop",
+    "upstream-set eu --vhost shop --from-url amqp://eu --user app --password-file f --from-exchange a --from q --expires 5 --message-ttl 6 --max-hops 2 --ack-mode on-publish",
+    "upstream-delete eu --vhost shop",
+    "channel-limit 5 --user app",
+    "queue-limit none --vhost shop",
+    "permission-set app --write ^b --read ^c --topic amq.topic",
+    "permission-clear app --topic amq.topic",
+    "policy-set cap --operator --pattern ^ --definition '{\"max-length\":5}'",
+    "policy-clear cap --operator",
+    "queue-move --pattern ^orders --to-vhost far --to-cluster new",
+    "queue-import f --vhost shop",
     "connection-limit none --user app",
     "definitions-restore copy.json",
     "definitions-save --output copy.json --vhost shop",
@@ -219,7 +233,7 @@ fn no_action_with_an_empty_argument_is_planned() {
     for (runbook, arg, example) in arguments() {
         let original = serde_json::to_value(parse(&example).unwrap()).unwrap();
         let mut fields = original.clone();
-        let own = if runbook == "policy-set" {
+        let own = if runbook == "policy-set" && arg.key != "operator" {
             &mut fields["rule"]
         } else {
             &mut fields

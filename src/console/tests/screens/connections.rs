@@ -108,21 +108,21 @@ fn connections_are_listed_with_their_route() {
     for (width, height) in [(200, 50), (120, 40), (80, 24)] {
         let mut stage = pane();
         let text = stage.text(width, height);
-        let tab = if width > 80 {
-            "4 Connections"
+        let rates: &[&str] = if width > 80 {
+            &["checkout", "1.23 MB/s", "0 B/s"]
         } else {
-            "3 Queues  4 Connections"
+            &["checkout"]
         };
         let rows: &[&[&str]] = &[
-            &[tab],
+            &["4 Connections"],
+            rates,
             &["▌Connections 4", "▲ 2 bypassing"],
             &[
                 "▌ shop",
                 "checkout",
                 "rabbit-node1",
                 "✖ blocked",
-                "1.23 MB/s",
-                "0 B/s",
+                "192.168.0.12:41000",
             ],
             &["mail", "Java 5.20.0", "rabbit-node2", "running"],
             &["jobs", "▲ direct"],

@@ -121,9 +121,10 @@ fn publishers_are_listed_with_their_machines() {
 #[test]
 fn the_overview_shows_what_moves() {
     let mut page = queues(&[
-        "a.dead", "b.dead", "c.dead", "clicks", "job.1", "job.2", "job.3",
+        "a.dead", "b.dead", "c.dead", "d.dead", "e.dead", "f.dead", "g.dead", "h.dead", "clicks",
+        "job.1", "job.2", "job.3",
     ]);
-    for row in &mut page.rows[..3] {
+    for row in &mut page.rows[..8] {
         row.count(QueueFigures {
             messages: Some(9000),
             ready: Some(9000),
@@ -131,7 +132,7 @@ fn the_overview_shows_what_moves() {
             ..QueueFigures::default()
         });
     }
-    page.rows[3].facts_mut().queue_type = Some(QueueType::Stream);
+    page.rows[8].facts_mut().queue_type = Some(QueueType::Stream);
     let mut scene = with_clients(vec![client(1, "shop", "audit")]);
     let reader = json!({ "connection": client(1, "", "").name, "vhost": "/", "stream": "clicks", "offset": 2499, "lag": 2500 });
     scene.sees(0, Payload::Queues(page));
@@ -143,7 +144,8 @@ fn the_overview_shows_what_moves() {
             &["clicks", "2.50k behind: audit"],
             &["job.* x3", "15.0/s"],
             &["3 parked queues", "27.0k"],
-            &["ready 42.0k"],
+            &["a.dead", "9.00k"],
+            &["ready 87.0k"],
         ],
     );
     assert!(

@@ -439,11 +439,24 @@ fn help_lists_every_command_and_explains_disabled_ones() {
     let mut stage = Stage::on(&healthy());
     stage.press("?");
     let mut help = String::new();
-    for _ in 0..6 {
+    for _ in 0..8 {
         help.push_str(&stage.text(120, 40));
         stage.press("pagedown");
     }
-    for spec in stage.app.commands() {
+    // Help has one name for each pane.
+    let merged = [
+        "shovels",
+        "federation",
+        "permissions",
+        "limits",
+        "definitions",
+    ];
+    for spec in stage
+        .app
+        .commands()
+        .iter()
+        .filter(|spec| !merged.contains(&spec.name))
+    {
         assert!(help.contains(spec.name), "{}", spec.name);
     }
     assert!(help.contains("Not now:"), "{help}");

@@ -11,6 +11,7 @@ mod caveats;
 mod columns;
 mod command_lines;
 mod connections;
+mod daily_work;
 mod details;
 mod families;
 mod figures;

@@ -137,7 +137,11 @@ fn the_action_menu_edits_and_clears_a_policy() {
     stage.press("down down down down");
     stage.press("backspace");
     stage.types("3");
-    let Action::PolicySet { rule } = surveyed(&stage.press("enter")) else {
+    let Action::PolicySet {
+        rule,
+        operator: None,
+    } = surveyed(&stage.press("enter"))
+    else {
         panic!("another action");
     };
     assert_eq!((rule.name.raw(), rule.priority), ("ha-two", 3));
@@ -300,7 +304,7 @@ fn operator_policies_are_listed_below_the_others() {
         let rows: &[&[&str]] = &[
             &["Policies 4"],
             &["Operator policies 1"],
-            &["limit", "priority 3", "^", r#"{"max-length":9}"#],
+            &["limit", " 3 ", "^", r#"{"max-length":9}"#],
         ];
         shows(&text, rows);
     }
@@ -381,7 +385,7 @@ fn the_preview_names_the_queues_that_an_operator_policy_limits() {
     stage.types("5000");
     shows(
         &stage.text(120, 40),
-        &[&["an operator policy applies too", "mail"]],
+        &[&["the operator policy cap applies too", "mail"]],
     );
 }
 

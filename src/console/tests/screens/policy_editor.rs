@@ -52,7 +52,11 @@ fn paste(stage: &mut Stage, rule: &PolicyRule) {
 fn planned(effects: &[Effect]) -> PolicyRule {
     let [
         Effect::Plan {
-            action: Action::PolicySet { rule },
+            action:
+                Action::PolicySet {
+                    rule,
+                    operator: None,
+                },
             ..
         },
     ] = effects

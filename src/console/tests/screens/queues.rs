@@ -166,7 +166,7 @@ fn details_show_consumers_and_the_source_of_each_setting() {
         &["prefetch 10, auto-ack"],
         &["what is rejected or expires is dropped"],
         &["max-length", "40", "policy short"],
-        &["max-length", "100", "argument, overridden"],
+        &["max-length", "overridden: 100", "argument"],
         &["amq.topic", "paid.#"],
     ];
     shows(&stage.text(120, 60), &expected);

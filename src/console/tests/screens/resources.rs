@@ -1,7 +1,9 @@
 //! List-only resources: each kind has its own pane, is requested only while on screen, and explains
 //! why a broker cannot list it.
 
+use rmqtop_console::panes::panes;
 use rmqtop_console::{Effect, Value};
+use rmqtop_model::ResourceSpec;
 use rmqtop_model::definitions::resource::RESOURCES;
 use rmqtop_model::{
     Cell, FailureKind, Payload, Resource, ResourcePage, ResourceRow, Shown, SourceFailure,
@@ -24,12 +26,26 @@ fn exchange(name: &str, rate: Option<f64>) -> ResourceRow {
     ResourceRow(row.into_iter().chain(rest).collect())
 }
 
+/// The resources that have a pane of their own.
+pub(crate) fn with_pane() -> impl Iterator<Item = &'static ResourceSpec> {
+    RESOURCES
+        .iter()
+        .filter(|spec| panes().all.iter().any(|pane| pane.name() == spec.name))
+}
+
 #[test]
 fn every_resource_opens_by_name_and_is_polled_only_while_open() {
-    for spec in RESOURCES {
+    for spec in with_pane() {
         let mut stage = Stage::on(&Scene::healthy("4.3.6"));
         let effects = open(&mut stage, spec.name);
-        let asked = Effect::LookInto(Some(Subject::Resources(spec.kind)));
+        // The users and virtual hosts are read with their rights.
+        let has_rights = [Resource::Users, Resource::Vhosts].contains(&spec.kind);
+        let kind = if has_rights {
+            Resource::Access
+        } else {
+            spec.kind
+        };
+        let asked = Effect::LookInto(Some(Subject::Resources(kind)));
         assert!(effects.contains(&asked), "{}: {effects:?}", spec.name);
         assert!(stage.text(120, 40).contains(spec.title));
         assert!(stage.press("1").contains(&Effect::LookInto(None)));
@@ -86,26 +102,6 @@ fn a_forbidden_list_is_not_a_cluster_fault() {
     shows(&stage.text(120, 40), &[&["nothing is wrong"]]);
     open(&mut stage, "users");
     shows(&stage.text(120, 40), &[&["not known: ", words]]);
-}
-
-#[test]
-fn definitions_are_shown_as_counts() {
-    let mut scene = Scene::healthy("4.3.6");
-    let row = |kind: &str, count| {
-        let kind = Cell::Word(Shown::new(kind));
-        ResourceRow(vec![kind, Cell::Figure(count)])
-    };
-    let page = ResourcePage {
-        exist: Some(2),
-        total: Some(2),
-        rows: vec![row("queues", 812.0), row("users", 3.0)],
-        ..ResourcePage::default()
-    };
-    let all = Subject::Resources(Resource::Definitions);
-    scene.sees_of(&all, SourceKind::Resources, Ok(Payload::Resources(page)));
-    let mut stage = Stage::on(&scene);
-    open(&mut stage, "definitions");
-    shows(&stage.text(80, 24), &[&["queues", "812"], &["users", "3"]]);
 }
 
 #[test]
@@ -173,12 +169,6 @@ fn pane(kind: Resource, cells: &str) -> (Scene, Stage) {
 }
 
 #[rstest::rstest]
-#[case(Resource::Shovels, "s|/|running|a|b|mq1", "s|/|terminated|||mq1")]
-#[case(
-    Resource::Federation,
-    "u|running|x||/|mq1|",
-    "u|error|x||/|mq2|refused"
-)]
 #[case(Resource::Vhosts, "/||||||running", "/||||||mq1 stopped, mq2 nodedown")]
 #[case(Resource::Streams, "s|/|mq1|3|3", "s|/|mq2|3|2")]
 fn failed_resource_is_a_fault_and_keeps_its_identity(
@@ -207,6 +197,12 @@ fn counts_are_exported_as_integers_and_times_as_timestamps() {
 
 #[test]
 fn unlimited_is_not_shown_as_zero() {
-    let (_, mut stage) = pane(Resource::Limits, "shop|-1|5");
-    shows(&stage.text(80, 24), &[&["shop", "-1", "5"]]);
+    let (mut scene, mut stage) = pane(Resource::Vhosts, "shop||||||running");
+    lists(
+        &mut scene,
+        Resource::Access,
+        "|shop|limit|connections||||-1",
+    );
+    stage.shows(&scene);
+    shows(&stage.text(80, 24), &[&["any number of connections"]]);
 }

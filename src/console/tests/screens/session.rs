@@ -40,6 +40,10 @@ impl Scripted {
 }
 
 impl Backend for Scripted {
+    fn editor_shell(&self) -> std::process::Command {
+        std::process::Command::new("false")
+    }
+
     #[expect(clippy::wildcard_enum_match_arm, reason = "any other effect is noted")]
     fn perform(&mut self, effect: Effect, _app: &App) -> Reply {
         let planned = |ticket| Planned {

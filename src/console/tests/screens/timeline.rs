@@ -365,6 +365,7 @@ fn a_changed_policy_names_the_run_that_changed_it() {
         let action = Action::PolicyClear {
             vhost: VhostName::new(&"long".repeat(30)),
             name: PolicyName(policy.into()),
+            operator: None,
         };
         let note = RunNote::from_action(&action);
         stage

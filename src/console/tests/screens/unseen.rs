@@ -1,7 +1,7 @@
 //! What a pane shows before any source has answered: no counts, and nothing reported as missing.
 
+use crate::resources::with_pane;
 use rmqtop_console::panes::panes;
-use rmqtop_model::definitions::resource::RESOURCES;
 use rmqtop_model::{FailureKind, SourceFailure, SourceKind, Subject};
 use rmqtop_testkit::scene::Scene;
 use rmqtop_testkit::stage::{Stage, shows};
@@ -23,9 +23,7 @@ fn asked() -> impl Iterator<Item = &'static str> {
         "logs",
         "runs",
     ];
-    asked
-        .into_iter()
-        .chain(RESOURCES.iter().map(|spec| spec.name))
+    asked.into_iter().chain(with_pane().map(|spec| spec.name))
 }
 
 #[test]
@@ -61,7 +59,7 @@ fn a_list_that_cannot_be_read_says_why() {
         silent.fails(0, kind, FailureKind::Timeout);
         says_why(&silent, name);
     }
-    for spec in RESOURCES {
+    for spec in with_pane() {
         let mut silent = Scene::unseen();
         let failure = SourceFailure::new(FailureKind::Timeout, "no answer");
         let all = Subject::Resources(spec.kind);

@@ -35,7 +35,8 @@ fn wall() -> Stage {
 #[test]
 fn every_pane_is_shown_in_turn() {
     let panes = panes().all.into_iter();
-    let panes = panes.filter(|pane| pane.key().len() == 1);
+    let panes =
+        panes.filter(|pane| pane.key().len() == 1 && !["links", "users"].contains(&pane.name()));
     let all: Vec<&str> = panes.map(Pane::name).collect();
     let mut expected = all.repeat(2);
     expected.push("overview");
@@ -71,13 +72,13 @@ fn what_the_cluster_does_not_have_has_no_tab_but_keeps_its_key() {
     for host in &mut inventory.hosts {
         (host.balancer, host.keepalived) = (None, Keepalived::Absent);
     }
-    let tabs = |stage: &mut Stage| stage.text(200, 50).lines().nth(1).unwrap().to_owned();
-    assert!(tabs(&mut stage).contains("5 Policies  8 Hosts"));
     let turns = shown(&mut stage, 5);
     assert!(turns.ends_with(&["policies", "hosts"]), "{turns:?}");
     assert!(!stage.text(200, 50).contains("KEEPALIVED"));
+    let panes = |stage: &mut Stage| stage.text(200, 50).lines().nth(2).unwrap().to_owned();
+    assert!(panes(&mut stage).contains("2 Nodes  8 Hosts"));
     stage.press("7");
-    assert!(tabs(&mut stage).contains("5 Policies  7 VIP  8 Hosts"));
+    assert!(panes(&mut stage).contains("2 Nodes  7 VIP  8 Hosts"));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::findings::{Check, Severity};
 use crate::rules::{Rule, define_check};
 use rmqtop_model::model::freshness_limit;
 use rmqtop_model::{BrokerLink, LinkKind, Model, Moment, Resource, Shown, SourceKind, Subject};
-use rmqtop_runbooks::Runbook;
+use rmqtop_runbooks::{Runbook, link_editor};
 use std::collections::BTreeMap;
 
 pub(crate) const CHECK: Check = define_check! {
@@ -19,9 +19,9 @@ pub(crate) const CHECK: Check = define_check! {
         impact: "No messages cross it; a queue at its source keeps them, up to its delivery limit",
         needs: "The plugin rabbitmq_shovel_management or rabbitmq_federation_management. Detecting a \
             shovel that has vanished needs the tag `policymaker`.",
-        next: "Fix what the error points to: the address, login or queue at the other end. A link retries \
-            by itself; link-restart NAME does it now.",
-        plans: [LinkRestart],
+        next: "Fix what the error points to: the address, login or queue at the other end. shovel-set and upstream-set \
+            change them. A link retries by itself; link-restart NAME does it now.",
+        plans: [ShovelSet, UpstreamSet, LinkRestart],
         origin: "RabbitMQ documentation, Shovel and Federation: monitoring.",
     }
 };
@@ -41,12 +41,19 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     capped(
         model,
         down.values()
-            .filter_map(|links| Some(with_log(finding(links)?, model, links.first()?, now)))
+            .filter_map(|links| {
+                Some(with_log(
+                    finding(model, links, now)?,
+                    model,
+                    links.first()?,
+                    now,
+                ))
+            })
             .collect(),
     )
 }
 
-fn finding(links: &[&BrokerLink]) -> Option<Finding> {
+fn finding(model: &Model, links: &[&BrokerLink], now: Moment) -> Option<Finding> {
     let link @ BrokerLink { kind, name, .. } = *links.first()?;
     let listed = match kind {
         LinkKind::Shovel => Resource::Shovels,
@@ -78,6 +85,25 @@ fn finding(links: &[&BrokerLink]) -> Option<Finding> {
     )
     .evidence((!served.is_empty()).then_some(RouteFact::LinkTargets { served }))
     .causes([cause]);
+    // A link that cannot reach another broker tries again by itself, so a restart would only fail too.
+    let definition = link
+        .link_name()
+        .and_then(|id| model.link_definition(&id, now).ok()?);
+    if let Some(definition) = definition.filter(|definition| {
+        definition
+            .uris
+            .values()
+            .flatten()
+            .any(|uri| uri.host().is_some())
+    }) && !links.iter().any(|link| link.is_connected())
+    {
+        let command = link_editor(definition)
+            .0
+            .command()
+            .word(name)
+            .option("vhost", &definition.id.vhost.0);
+        return Some(finding.answered_by(command.left_open("--password-file FILE")));
+    }
     // A restart ends no alarm, and can delete the backlog of a link that is connected.
     let may_restart = link.node.is_some() && !links.iter().any(|it| it.is_connected());
     Some(match link.vhost.as_ref().filter(|_| may_restart) {
@@ -107,7 +133,6 @@ fn with_log(finding: Finding, model: &Model, link: &BrokerLink, now: Moment) -> 
     };
     let words = error.latest.words.clone();
     finding.evidence([RouteFact::LinkEntry { words }]).step(
-        "first correct what that entry names, at the other end or in the link's URI \
-             (`rabbitmqctl set_parameter`); until then a restart fails too",
+        "first correct what that entry names, at the other end or in the link's URI; until then a restart fails too",
     )
 }

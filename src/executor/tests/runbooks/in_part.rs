@@ -2,6 +2,7 @@
 
 use rmqtop_executor::journal;
 use rmqtop_model::{Aim, Inventory, Moment, QueueName, QueueType, VhostName};
+use rmqtop_runbooks::MoveTarget;
 use rmqtop_runbooks::documents::{self, run_report};
 use rmqtop_runbooks::{Action, Plan, RunOutcome, Selection, Step, Ways};
 use rmqtop_testkit::cluster::{Cluster, node};
@@ -21,7 +22,8 @@ fn move_orders() -> Plan {
     let action = Action::QueueMove {
         vhost: VhostName::new("/"),
         queues: vec![QueueName::new("orders")],
-        to: QueueName::new("paid"),
+        pattern: None,
+        to: MoveTarget::named("paid"),
         which: Selection::first(0),
         filter: None,
         create: None,

@@ -23,13 +23,17 @@ fn ha_all() -> PolicyRule {
 }
 
 fn set(rule: PolicyRule) -> Action {
-    Action::PolicySet { rule }
+    Action::PolicySet {
+        rule,
+        operator: None,
+    }
 }
 
 fn clear(name: &str) -> Action {
     Action::PolicyClear {
         vhost: VhostName::new("/"),
         name: PolicyName(Shown::new(name)),
+        operator: None,
     }
 }
 

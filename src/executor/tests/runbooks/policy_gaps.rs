@@ -27,9 +27,16 @@ fn cluster(length: Option<u32>) -> Cluster {
 
 fn plan_for(length: Option<u32>, model: &Model) -> Plan {
     let PolicyRule { vhost, name, .. } = cap(0);
-    let set = length.map(|it| Action::PolicySet { rule: cap(it) });
+    let set = length.map(|it| Action::PolicySet {
+        rule: cap(it),
+        operator: None,
+    });
     planning::plan(
-        &set.unwrap_or(Action::PolicyClear { vhost, name }),
+        &set.unwrap_or(Action::PolicyClear {
+            vhost,
+            name,
+            operator: None,
+        }),
         model,
         NOW,
     )

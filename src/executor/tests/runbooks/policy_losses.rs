@@ -28,6 +28,7 @@ fn effects(cluster: &Cluster, action: &Action) -> String {
 fn set(definition: &str) -> Action {
     Action::PolicySet {
         rule: rule("own", "^orders", 9, definition),
+        operator: None,
     }
 }
 
@@ -122,7 +123,14 @@ fn an_expiry_that_takes_over_is_named() {
         .with_policy(rule("all", "^", 0, r#"{"expires":10000}"#))
         .with_policy(own.clone());
     let PolicyRule { vhost, name, .. } = own;
-    let said = effects(&cluster, &Action::PolicyClear { vhost, name });
+    let said = effects(
+        &cluster,
+        &Action::PolicyClear {
+            vhost,
+            name,
+            operator: None,
+        },
+    );
     assert!(said.contains("will be deleted with its bindings"), "{said}");
 }
 

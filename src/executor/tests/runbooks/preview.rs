@@ -108,12 +108,12 @@ proptest! {
 
     #[test]
     fn a_preview_names_every_queue_that_changes_and_no_other((cluster, changed) in scene()) {
-        let set = Action::PolicySet { rule: changed.clone() };
+        let set = Action::PolicySet { rule: changed.clone(), operator: None };
         let call = ApiCall::SetPolicy { rule: changed.clone() };
         agrees(&cluster, call, &told(&cluster, &set))?;
 
         let (vhost, name) = (changed.vhost, changed.name);
-        let clear = Action::PolicyClear { vhost: vhost.clone(), name: name.clone() };
+        let clear = Action::PolicyClear { vhost: vhost.clone(), name: name.clone(), operator: None };
         agrees(&cluster, ApiCall::ClearPolicy { vhost, name }, &told(&cluster, &clear))?;
     }
 }

@@ -4,6 +4,7 @@
 use insta::assert_snapshot;
 use rmqtop_commands::Need;
 use rmqtop_model::{DeleteCondition, Moment, Payload, QueueName, QueueType, Start, VhostName};
+use rmqtop_runbooks::MoveTarget;
 use rmqtop_runbooks::Removal;
 use rmqtop_runbooks::guard::needs;
 use rmqtop_runbooks::{Action, Harm, Plan, Refusal, RunOutcome, Selection};
@@ -112,7 +113,8 @@ fn shift(from: &str, to: &str, limit: u64) -> Action {
     Action::QueueMove {
         vhost: VhostName::new("/"),
         queues: from.split(' ').map(QueueName::new).collect(),
-        to: QueueName::new(to),
+        pattern: None,
+        to: MoveTarget::named(to),
         which: Selection::first(limit),
         filter: None,
         create: None,

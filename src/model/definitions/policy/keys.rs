@@ -89,6 +89,27 @@ impl PolicyKey {
         })
     }
 
+    /// Whether an operator policy may have the key, in any release.
+    pub fn is_for_operators(&self) -> bool {
+        let prefixes = [
+            "max-length",
+            "max-in-memory",
+            "delayed-retry",
+            "ha-mode",
+            "ha-params",
+            "ha-sync-mode",
+        ];
+        let names = [
+            "expires",
+            "message-ttl",
+            "overflow",
+            "delivery-limit",
+            "queue-version",
+            "target-group-size",
+        ];
+        names.contains(&self.name) || prefixes.iter().any(|prefix| self.name.starts_with(prefix))
+    }
+
     /// Whether the key has any effect on the objects that a policy applies to.
     pub fn is_for(&self, apply_to: ApplyTo) -> bool {
         self.of.iter().any(|kind| {

@@ -1,10 +1,11 @@
 //! `permission-set` and `permission-clear`. Their plans name the queues and exchanges that a user gains and loses.
 
+use super::topic;
 use super::{ADMINISTERING, USER, accounts, clients_of, is_own, require_account, users_lookup};
 use crate::arguments::consent::Consent;
 use crate::catalog::policy::{VHOST, changing};
-use crate::catalog::routes::DEADLINE;
 use crate::catalog::routes::rerouting::{RouteOutlook, traffic};
+use crate::catalog::routes::{DEADLINE, EXCHANGE};
 use crate::effects::effect::Kind;
 use crate::prelude::*;
 use crate::steps::request::{Expected, Proof, RequestStep, fields, looked_up, lookup};
@@ -20,6 +21,14 @@ const PATTERN: Arg = Arg {
     takes: Takes::Pattern,
     value: "RE",
     ..OPTION
+};
+
+const TOPIC: Arg = Arg {
+    key: "topic",
+    place: Place::Option,
+    label: "only on topic",
+    help: "set the topic permission for this exchange instead: the patterns then match routing keys",
+    ..EXCHANGE
 };
 
 const NEEDS: Requirements = Requirements {
@@ -73,10 +82,17 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             ..OPTION
         },
         VHOST,
+        TOPIC,
         ACCEPT_SIDE_EFFECTS,
     ],
     make: Some(|given| {
         let action = SET.plain_action(given)?;
+        if given.has(TOPIC.key) && (given.has("configure") || given.has("add")) {
+            return Err(Fault::new(
+                TOPIC.key,
+                "a topic permission takes only --write and --read",
+            ));
+        }
         KINDS
             .iter()
             .any(|it| given.has(it))
@@ -94,7 +110,15 @@ pub(crate) static CLEAR: RunbookSpec = RunbookSpec {
     known_as: &["clear_permissions", "revoke"],
     group: Group::Access,
     words: "take a virtual host away from a user",
-    args: &[USER, VHOST, ACCEPT_SIDE_EFFECTS],
+    args: &[
+        USER,
+        VHOST,
+        Arg {
+            help: "remove only the topic permission for this exchange, which allows every key again",
+            ..TOPIC
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     harm: |_| Harm::Disruption,
     forbids: no_member_runs,
     requires: NEEDS,
@@ -107,7 +131,7 @@ const NOTHING: &str = "^$";
 /// In the order of `KINDS`, as the broker has them: an empty one means `NOTHING`.
 type Patterns = [String; 3];
 
-/// The arguments of `permission-set`; `permission-clear` has only the first two.
+/// The arguments of `permission-set`; `permission-clear` has no patterns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PermissionArgs {
     pub(crate) vhost: VhostName,
@@ -117,9 +141,12 @@ pub struct PermissionArgs {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     configure: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    read: Option<String>,
+    pub(super) read: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    write: Option<String>,
+    pub(super) write: Option<String>,
+    /// The exchange of a topic permission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    topic: Option<String>,
 }
 
 fn object(given: &PermissionArgs) -> String {
@@ -284,7 +311,7 @@ fn differences(
     (effects, loses)
 }
 
-fn topic_lookup(vhost: &VhostName) -> Subject {
+pub(super) fn topic_lookup(vhost: &VhostName) -> Subject {
     lookup(
         &path(["vhosts", vhost.0.raw(), "topic-permissions"]),
         &["user", "exchange", "write", "read"],
@@ -432,6 +459,9 @@ pub(crate) fn set(
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let (checks, before) = present(target, given)?;
+    if let Some(exchange) = &given.topic {
+        return topic::set(target, checks, given, exchange);
+    }
     let mut after = before
         .clone()
         .unwrap_or_else(|| KINDS.map(|_| NOTHING.to_owned()));
@@ -465,6 +495,9 @@ pub(crate) fn clear(
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let ((mut checks, before), user) = (present(target, given)?, given.user.clone());
+    if let Some(exchange) = &given.topic {
+        return topic::clear(target, checks, given, exchange);
+    }
     if before.is_some() && is_own(target.model, user.raw()) {
         return checks.refuse(
             format!(

@@ -1,6 +1,7 @@
 //! `user-set` and `user-delete`.
 
 use super::{ADMINISTERING, BrokerUser, USER, accounts, clients_of, is_own, require_account};
+use crate::arguments::password::{GivenPassword, PASSWORD, PASSWORD_FILE, outer_blanks};
 use crate::catalog::policy::changing;
 use crate::catalog::routes::DEADLINE;
 use crate::effects::effect::Kind;
@@ -21,13 +22,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
     details: "Settings that you omit stay unchanged. No plan or journal has the password or its hash.",
     args: &[
         USER,
-        Arg {
-            key: "password",
-            takes: Takes::Text(|_| Ok(())),
-            value: "TEXT",
-            help: "empty keeps the present one",
-            ..OPTION
-        },
+        PASSWORD,
         Arg {
             key: "tags",
             takes: Takes::Text(|text| tags(text).map(drop)),
@@ -35,14 +30,7 @@ pub(crate) static SET: RunbookSpec = RunbookSpec {
             help: "management, policymaker, monitoring or administrator, with commas; an application needs none",
             ..OPTION
         },
-        Arg {
-            key: "password-file",
-            takes: Takes::Text(|_| Ok(())),
-            value: "FILE",
-            help: "a file with the password; - is standard input",
-            ask: Some(|_| Prompt::Settled),
-            ..OPTION
-        },
+        PASSWORD_FILE,
     ],
     harm: |_| Harm::None,
     forbids: no_member_runs,
@@ -67,10 +55,8 @@ pub(crate) static DELETE: RunbookSpec = RunbookSpec {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserArgs {
     pub(crate) user: Shown,
-    #[serde(default, skip_serializing)]
-    pub(crate) password: Withheld<Option<String>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) password_file: Option<String>,
+    #[serde(flatten)]
+    pub(crate) password: GivenPassword,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     tags: Option<String>,
 }
@@ -108,28 +94,6 @@ fn tag_words(tags: &[String]) -> String {
         [one] => format!("the tag {}", Shown::new(one)),
         several => format!("the tags {}", and(several.iter().map(|it| Shown::new(it)))),
     }
-}
-
-fn password(target: Target<'_>, given: &UserArgs) -> Result<Option<String>, String> {
-    let Some(file) = target.model.input_file.clone().transpose()? else {
-        return Ok(given.password.0.clone());
-    };
-    let text = String::from_utf8(file.0).map_err(|_error| "the password is not UTF-8")?;
-    match text
-        .trim_start_matches('\u{feff}')
-        .trim_end_matches(['\r', '\n'])
-    {
-        "" => Err("the file of the password is empty".to_owned()),
-        several if several.contains('\n') => {
-            Err("the file of the password has more than one line".to_owned())
-        }
-        line => Ok(Some(line.to_owned())),
-    }
-}
-
-fn outer_blanks(password: &str) -> Option<Effect> {
-    let words = "the password begins or ends with blanks, which are part of it";
-    (password.trim() != password).then(|| Effect::change(words))
 }
 
 fn is_administrator(tags: &[String]) -> bool {
@@ -219,7 +183,9 @@ pub(crate) fn set(target: Target<'_>, given: &UserArgs) -> Result<Draft, Refusal
     let user = shown.raw();
     let mut checks = changing(target, [user])?;
     let all = accounts(target, &mut checks)?;
-    let read = password(target, given)
+    let read = given
+        .password
+        .read(target.model)
         .and_then(|new| Ok((new, given.tags.as_deref().map(tags).transpose()?)));
     let (new, wanted) =
         read.or_else(|why| checks.refuse(why, "correct that; nothing was changed"))?;

@@ -69,20 +69,20 @@ pub(crate) static LIMIT: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-const NONE: &str = "none";
+pub(crate) const NONE: &str = "none";
 const DEADLINE: Duration = Duration::from_secs(30);
 
-fn parse(text: &str) -> Result<Option<u64>, String> {
+pub(crate) fn parse(text: &str) -> Result<Option<u64>, String> {
     match text.trim() {
         NONE => Ok(None),
         number => number
             .parse()
             .map(Some)
-            .map_err(|_error| "give a number of connections, or `none`".to_owned()),
+            .map_err(|_error| "give a number, or `none`".to_owned()),
     }
 }
 
-fn words(limit: Option<u64>) -> Shown {
+pub(crate) fn words(limit: Option<u64>) -> Shown {
     Shown::new(&limit.map_or_else(|| NONE.to_owned(), |it| it.to_string()))
 }
 

@@ -133,6 +133,7 @@ pub(crate) fn address(target: Target<'_>, checks: &mut Checks<'_>) -> Result<Amq
         port,
         user: user.unwrap_or(&inventory.api.user).clone(),
         with_tls,
+        other_cluster: None,
     })
 }
 

@@ -144,17 +144,11 @@ pub(super) fn way_back(
     more: &str,
 ) -> Vec<String> {
     let word = |text: &str| quoted(Shown::new(text).as_str());
-    let command = |queue: &&QueueName| {
-        let (path, queue) = (word(&file.path), word(queue.0.raw()));
-        let from = (queues.len() > 1).then(|| format!(" --from={queue}"));
-        format!(
-            "to put them back: {}",
-            model.aim.bare(Rmqtop::run(format!(
-                "queue-import {path}{} --to={queue} --vhost={}{more}",
-                from.unwrap_or_default(),
-                word(vhost.0.raw())
-            )))
-        )
+    let to = match queues {
+        [queue] => format!(" --to={}", word(queue.0.raw())),
+        _ => String::new(),
     };
-    queues.iter().map(command).collect()
+    let (path, vhost) = (word(&file.path), word(vhost.0.raw()));
+    let import = Rmqtop::run(format!("queue-import {path}{to} --vhost={vhost}{more}"));
+    vec![format!("to put them back: {}", model.aim.bare(import))]
 }

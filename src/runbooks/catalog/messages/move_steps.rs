@@ -13,6 +13,7 @@ use rmqtop_commands::messages::HELD;
 use rmqtop_commands::{Destination, Holding, MessageCall, MessageMove, MessageScan, Outlet};
 use rmqtop_forecast::{Load, Queue, Topology};
 use rmqtop_model::{FilterError, MessageDigest, MessageFilter, QueueKind, Subject};
+use std::rc::Rc;
 
 /// Another run moves any messages that remain.
 const DEADLINE: Duration = Duration::from_secs(3600);
@@ -27,6 +28,7 @@ pub(crate) struct MoveRequest<'r> {
 }
 
 /// The messages that leave one queue.
+#[derive(Clone, Copy)]
 struct Part<'a> {
     queue: &'a Queue,
     count: u64,
@@ -39,7 +41,7 @@ pub(crate) struct Batch<'a> {
     target: Target<'a>,
     parts: Vec<Part<'a>>,
     only: Vec<MessageDigest>,
-    filter: Option<(String, MessageFilter)>,
+    filter: Option<(String, Rc<MessageFilter>)>,
     outlet: Outlet,
     /// The chosen queues in which no message is ready.
     empty: Vec<QueueRow>,
@@ -90,7 +92,12 @@ impl<'a> Batch<'a> {
             .extract_if(.., |row| has_any && is_empty(row) && is_skipped(row))
             .collect();
         let filter = filter
-            .map(|it| Ok((it.to_owned(), MessageFilter::parse(it, target.now.wall)?)))
+            .map(|it| {
+                Ok((
+                    it.to_owned(),
+                    Rc::new(MessageFilter::parse(it, target.now.wall)?),
+                ))
+            })
             .transpose();
         let mut batch = Self {
             target,
@@ -112,7 +119,9 @@ impl<'a> Batch<'a> {
         }
         // Without a publisher it works during an alarm, which it may end.
         let copies = |it: &Part<'_>| batch.puts_back() && it.queue.may_need_copies();
-        if batch.outlet == Outlet::Broker || batch.parts.iter().any(copies) {
+        let publishes_here =
+            batch.outlet == Outlet::Broker && target.action.target_cluster(target.model).is_none();
+        if publishes_here || batch.parts.iter().any(copies) {
             checks.found(&PUBLISHING, unblocked(target.model, target.now));
         }
         Ok((checks, batch))
@@ -216,6 +225,21 @@ impl<'a> Batch<'a> {
         parts.map(|it| it.queue.name()).collect()
     }
 
+    /// A batch for each queue that gives messages.
+    pub(crate) fn by_queue(&self) -> impl Iterator<Item = (&'a Queue, Self)> {
+        self.parts.iter().map(|part| {
+            let alone = Self {
+                target: self.target,
+                parts: vec![*part],
+                only: self.only.clone(),
+                filter: self.filter.clone(),
+                outlet: self.outlet.clone(),
+                empty: Vec::new(),
+            };
+            (part.queue, alone)
+        })
+    }
+
     /// How many messages there are.
     pub(crate) fn count(&self) -> u64 {
         self.parts.iter().map(|part| part.count).sum()
@@ -297,8 +321,13 @@ impl<'a> Batch<'a> {
             let scope = scope
                 .cloned()
                 .unwrap_or_else(|| Subject::queue(&row.vhost, &row.name));
-            step.before
-                .push(Question::room_known(&row.vhost, &row.name, scope, accepted));
+            step.before.push(match to.elsewhere() {
+                Some(distant) => {
+                    Question::room_known(&distant.vhost, &distant.queue, scope, accepted)
+                        .on(to.cluster())
+                }
+                None => Question::room_known(&row.vhost, &row.name, scope, accepted),
+            });
             Ok(step)
         };
         self.parts.iter().enumerate().map(step).collect()
@@ -356,7 +385,7 @@ impl Step {
     /// What must hold when the messages of `call` go, with `later` more after them; and the question
     /// whose answer the move watches while it runs. Plans of earlier releases lack that one.
     pub fn before_moving(&self, call: &MessageMove, later: u64) -> (Vec<Question>, Question) {
-        let is_watch = |it: &Question| matches!(it, Question::RoomKnown { .. });
+        let is_watch = |it: &Question| matches!(it.plain(), Question::RoomKnown { .. });
         let (watch, mut all): (Vec<_>, Vec<_>) = self.before.iter().cloned().partition(is_watch);
         let watch = watch.into_iter().next().unwrap_or_else(|| {
             let scope = Subject::Vhost(call.vhost.clone());
@@ -368,13 +397,17 @@ impl Step {
         };
         all.extend(
             scan.is_none_or(|it| it.outlet == Outlet::Broker)
-                .then_some(Question::Unblocked),
+                .then(|| Question::Unblocked.on(call.to.cluster())),
         );
-        if let Destination::Queue(to) = &call.to
+        if let Some(to) = call.to.queue()
             && !watch.accepted_losses().contains(to)
             && scan.is_none_or(|it| it.filter.is_none())
         {
-            all.push(Question::queue_takes(&call.vhost, to, call.count + later));
+            let vhost = call
+                .to
+                .elsewhere()
+                .map_or(&call.vhost, |distant| &distant.vhost);
+            all.push(Question::queue_takes(vhost, to, call.count + later).on(call.to.cluster()));
         }
         (all, watch)
     }
@@ -383,7 +416,7 @@ impl Step {
 impl Question {
     /// The queues whose room a move does not watch.
     pub fn accepted_losses(&self) -> &[QueueName] {
-        if let Self::RoomKnown { accepted, .. } = self {
+        if let Self::RoomKnown { accepted, .. } = self.plain() {
             accepted
         } else {
             &[]

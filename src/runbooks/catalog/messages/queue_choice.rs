@@ -65,12 +65,13 @@ pub(super) fn needs_amqp(action: &Action) -> bool {
     })
 }
 
-/// The queues that match, and those of them that nobody else may change or that a migration needs.
-fn matched(
-    model: &Model,
+/// The queues that match, and those of them that nobody else may change or that a migration needs. A move passes over
+/// those without messages, and spares streams.
+pub(super) fn matched(
+    Asked { action, model, now }: Asked<'_>,
     (vhost, pattern): (&VhostName, &str),
-    now: Moment,
 ) -> Result<[Vec<QueueName>; 2], String> {
+    let is_move = matches!(action, Action::QueueMove { .. });
     let (page, gap) = model.listed_queues(now)?;
     // The broker shows a user all queues of a virtual host, or none.
     let is_whole = page.total == Some(page.rows.len() as u64);
@@ -87,6 +88,8 @@ fn matched(
                     "whether the pattern matches {name} cannot be worked out"
                 ));
             }
+            Some(true) if is_move && row.figures().messages == Some(0) => {}
+            Some(true) if is_move && row.queue_type == Some(QueueType::Stream) => spared.push(name),
             Some(true) if row.exclusive == Some(true) || is_auxiliary(&name) => spared.push(name),
             Some(true) => chosen.push(name),
             Some(false) => {}
@@ -96,7 +99,8 @@ fn matched(
     Ok([chosen, spared])
 }
 
-pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
+pub(super) fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
+    let action = asked.action;
     let Some(removal) = action.removal() else {
         return Vec::new();
     };
@@ -104,9 +108,16 @@ pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
     if needs_amqp(action) {
         facts.extend([SourceKind::OperatorPolicies, SourceKind::Settings].map(Fact::Source));
     }
-    if let Some((vhost, pattern)) = action.vhost().zip(removal.pattern.as_deref()) {
+    facts.extend(of_pattern(asked));
+    facts
+}
+
+/// The list of queues, and then each one that the pattern chooses.
+pub(super) fn of_pattern(asked: Asked<'_>) -> Vec<Fact> {
+    let mut facts = Vec::new();
+    if let Some((vhost, pattern)) = asked.action.vhost().zip(asked.action.queue_pattern()) {
         facts.push(Fact::Source(SourceKind::Queues));
-        let [chosen, _] = matched(model, (vhost, pattern), now).unwrap_or_default();
+        let [chosen, _] = matched(asked, (vhost, pattern)).unwrap_or_default();
         let few = chosen.iter().filter(|_| chosen.len() <= MOST);
         facts.extend(few.map(|it| Fact::Details(Subject::queue(vhost, it))));
     }
@@ -122,17 +133,23 @@ pub(super) fn queues(
     let Some(pattern) = target.action.queue_pattern() else {
         return Ok((target.action.source_queues().to_vec(), None));
     };
-    let found = matched(target.model, (vhost, pattern), target.now);
+    let found = matched(target.into(), (vhost, pattern));
     let [chosen, spared] =
         found.map_err(|why| checks.refused(format!("the queues are not known: {why}")))?;
-    let most = if needs_amqp(target.action) {
+    let is_move = matches!(target.action, Action::QueueMove { .. });
+    let most = if is_move || needs_amqp(target.action) {
         MOST
     } else {
         MOST_MATCHED
     };
     if chosen.is_empty() {
         let reason = format!(
-            "no queue of vhost {vhost} that can be changed matches {}",
+            "no queue of vhost {vhost} that {} matches {}",
+            if is_move {
+                "has messages to move"
+            } else {
+                "can be changed"
+            },
             Shown::new(pattern)
         );
         return checks.refuse(
@@ -150,8 +167,11 @@ pub(super) fn queues(
         return checks.refuse(reason, "narrow the pattern");
     }
     let spared = (!spared.is_empty()).then(|| {
-        Effect::change("left out, because they are exclusive or belong to a migration")
-            .naming(spared)
+        let streams = if is_move { "streams, " } else { "" };
+        Effect::change(format!(
+            "left out, because they are {streams}exclusive or belong to a migration"
+        ))
+        .naming(spared)
     });
     Ok((chosen, spared))
 }

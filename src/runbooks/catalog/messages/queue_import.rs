@@ -1,10 +1,11 @@
-//! `queue-import`: publishes the messages of an export to one queue, if every line is valid and they fit.
+//! `queue-import`: publishes the messages of an export, if every line is valid and they fit.
 
 use super::export_file::FILE;
 use super::target_queue::{CREATE, REKEY, TO, TargetQueue, key_effect};
 use super::{amqp_access, queue_names};
 use crate::arguments::consent::{self, ACCEPT_LOSS, Consent};
 use crate::catalog::policy::{self, VHOST};
+use crate::catalog::routes::creation::numbered;
 use crate::conditions::judge::queue::unblocked;
 use crate::prelude::*;
 use rmqtop_commands::messages::window;
@@ -32,7 +33,8 @@ pub(crate) static IMPORT: RunbookSpec = RunbookSpec {
                 let selected = asking.queues.first().map(|it| it.name.0.raw());
                 Prompt::Text(selected.unwrap_or_default().to_owned())
             }),
-            help: "the queue that gets them",
+            place: Place::Option,
+            help: "the queue that gets them; by default, each returns to the queue from which it was saved",
             ..TO
         },
         Arg {
@@ -60,12 +62,26 @@ pub(crate) static IMPORT: RunbookSpec = RunbookSpec {
         asks: amqp_access::ASKS,
         looks_into: queue_names::looked_up,
         follow_ups: |asked| {
-            let Action::QueueImport { file, .. } = asked.action else {
+            let Action::QueueImport {
+                file, vhost, to, ..
+            } = asked.action
+            else {
                 return Vec::new();
             };
             let mut facts = whole_vhosts(asked);
             facts.push(Fact::MessageFile(file.raw().to_owned()));
             let file = asked.model.message_file.iter().flatten();
+            if to.is_none() {
+                let names = file
+                    .clone()
+                    .flat_map(|summary| summary.queues.keys())
+                    .flatten();
+                facts.extend(
+                    names
+                        .take(queue_names::MOST)
+                        .map(|name| Fact::Details(Subject::queue(vhost, name))),
+                );
+            }
             let mut largest = file
                 .flat_map(|it| it.queues.values())
                 .filter_map(|it| it.largest);
@@ -210,58 +226,131 @@ fn call(
     })
 }
 
+/// The messages of the file that go to one queue.
+struct ImportPart<'a> {
+    to: &'a QueueName,
+    from: Option<&'a QueueName>,
+    exported: Exported,
+}
+
+fn parts<'a>(
+    summary: &'a ExportSummary,
+    to: Option<&'a QueueName>,
+    from: Option<&'a QueueName>,
+    checks: &mut Checks<'_>,
+) -> Result<Vec<ImportPart<'a>>, Refusal> {
+    if let Some(to) = to.or(from) {
+        let exported = chosen(summary, from, checks)?;
+        return Ok(vec![ImportPart { to, from, exported }]);
+    }
+    if summary.queues.len() > queue_names::MOST {
+        let reason = format!(
+            "the file has the messages of more than {} queues",
+            queue_names::MOST
+        );
+        return checks.refuse(reason, "import them one by one, with --from");
+    }
+    let mut parts = Vec::new();
+    for (queue, exported) in &summary.queues {
+        let Some(to) = queue else {
+            return checks.refuse(
+                "the file has messages that name no queue",
+                "name the queue that gets them: --to QUEUE",
+            );
+        };
+        parts.push(ImportPart {
+            to,
+            from: Some(to),
+            exported: exported.clone(),
+        });
+    }
+    Ok(parts)
+}
+
+/// The steps and effects for one queue.
+fn plan_part(
+    target: Target<'_>,
+    checks: &mut Checks<'_>,
+    (summary, vhost, topology): (&ExportSummary, &VhostName, &mut Topology),
+    part: &ImportPart<'_>,
+    (create, consent): (Option<&Shown>, Consent),
+) -> Result<(Vec<Step>, Vec<Effect>), Refusal> {
+    let &ImportPart {
+        to,
+        from,
+        ref exported,
+    } = part;
+    let kind = create.map(|_| type_of(exported));
+    let receiver = TargetQueue::of(target, checks, topology, (vhost, to), kind)?;
+    let outcome = weigh(checks, (&receiver, topology, to), exported, consent)?;
+    let accepted = consent::queues(outcome.misfits());
+    let call = call(target.action, summary, (vhost, to), from, exported);
+    let title = format!("publish {} to {to}", count(exported.messages, "message"));
+    let served = Question::queue_served(vhost, to);
+    let mut step = amqp_access::step(target, checks, "import", title, DEADLINE, call, served)?;
+    step.before.push(Question::room_known(
+        vhost,
+        to,
+        receiver.scope(topology),
+        accepted,
+    ));
+    let mut steps = Vec::from_iter(receiver.step(target, checks)?);
+    steps.push(step);
+    Ok((
+        steps,
+        [receiver.effects(topology), consent::effects(&outcome)].concat(),
+    ))
+}
+
 pub(crate) fn plan(
     target: Target<'_>,
-    (vhost, to): (&VhostName, &QueueName),
+    (vhost, to): (&VhostName, Option<&QueueName>),
     (from, create): (Option<&QueueName>, Option<&Shown>),
     consent: Consent,
 ) -> Result<Draft, Refusal> {
     let Target { model, now, .. } = target;
-    let mut checks = policy::changing(target, [vhost.0.raw(), to.0.raw()])?;
+    let name = to.or(from).map_or(vhost.0.raw(), |queue| queue.0.raw());
+    let mut checks = policy::changing(target, [vhost.0.raw(), name])?;
     let summary = match &model.message_file {
         Some(Ok(summary)) => summary,
         Some(Err(why)) => return checks.refuse(why.clone(), "correct that; nothing was published"),
         None => return Err(checks.refused("the file was not read")),
     };
-    let exported = chosen(summary, from, &mut checks)?;
-    if exported.messages == 0 {
+    let parts = parts(summary, to, from, &mut checks)?;
+    let counts = || parts.iter().map(|part| part.exported.messages);
+    let Some(most) = counts().max().filter(|most| *most > 0) else {
         let nothing = Effect::change("nothing: the file has no message").leading();
         return checks.plan(target, vec![nothing], Vec::new());
+    };
+    for part in &parts {
+        require_size(model, &part.exported, &mut checks)?;
     }
-    require_size(model, &exported, &mut checks)?;
     checks.found(&PUBLISHING, unblocked(model, now));
-    let mut topology = topology::of_vhost(model, vhost, [to], now);
-    let kind = create.map(|_| type_of(&exported));
-    let receiver = TargetQueue::of(target, &mut checks, &mut topology, (vhost, to), kind)?;
-    let outcome = weigh(&mut checks, (&receiver, &topology, to), &exported, consent)?;
-    let accepted = consent::queues(outcome.misfits());
-    let messages = count(exported.messages, "message");
-    let call = call(target.action, summary, (vhost, to), from, &exported);
-    let title = format!("publish {messages} to {to}");
-    let served = Question::queue_served(vhost, to);
-    let mut step = amqp_access::step(target, &mut checks, "import", title, DEADLINE, call, served)?;
-    let scope = receiver.scope(&topology);
-    step.before
-        .push(Question::room_known(vhost, to, scope, accepted));
-    let (path, twice) = (
+    let queues: Vec<&QueueName> = parts.iter().map(|part| part.to).collect();
+    let mut topology = topology::of_vhost(model, vhost, queues.iter().copied(), now);
+    let (messages, path) = (
+        count(counts().sum::<u64>(), "message"),
         Shown::new(&summary.path),
-        exported.messages.min(2 * window(exported.messages) as u64),
     );
-    let effects = [
-        vec![
-            Effect::change(format!(
-                "{messages} of {path} will go to the end of {to} (vhost {vhost})"
-            ))
-            .leading(),
-        ],
-        receiver.effects(&topology),
-        consent::effects(&outcome),
-        changes(target.action),
-        vec![Effect::background(format!(
-            "the file stays. After a kill, `resume` publishes the rest, and may duplicate up to {twice}"
-        ))],
-    ];
-    let mut steps = Vec::from_iter(receiver.step(target, &mut checks)?);
-    steps.push(step);
-    checks.plan(target, effects.concat(), steps)
+    let first = format!(
+        "{messages} of {path} will go to the end of {} (vhost {vhost})",
+        some(&queues)
+    );
+    let (mut steps, mut effects) = (Vec::new(), vec![Effect::change(first).leading()]);
+    for part in &parts {
+        let place = (summary, vhost, &mut topology);
+        let (own_steps, own_effects) =
+            plan_part(target, &mut checks, place, part, (create, consent))?;
+        steps.extend(own_steps);
+        effects.extend(own_effects);
+    }
+    effects.extend(changes(target.action));
+    effects.push(Effect::background(format!(
+        "the file stays. After a kill, `resume` publishes the rest, and may duplicate up to {}",
+        most.min(2 * window(most) as u64)
+    )));
+    if parts.len() > 1 {
+        checks.merge_repeats();
+    }
+    checks.plan(target, effects, numbered(steps))
 }

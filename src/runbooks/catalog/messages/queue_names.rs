@@ -7,8 +7,12 @@ use rmqtop_model::definitions::policy::given_name;
 /// The queues that an action names.
 pub(crate) fn looked_up(action: &Action) -> Vec<Subject> {
     let mut queues = action.source_queues().to_vec();
-    if let Action::QueueMove { to, .. } | Action::QueueImport { to, .. } = action {
-        queues.push(to.clone());
+    if let Action::QueueImport { to, .. } = action {
+        queues.extend(to.clone());
+    } else if let Action::QueueMove { to, .. } = action
+        && to.is_beside_source()
+    {
+        queues.extend(to.queue.clone());
     }
     let each = queues
         .iter()
@@ -102,6 +106,7 @@ fn selected_first(asking: &Asking<'_>) -> Prompt {
     }
     let page = asking.model.queues.last();
     let rows = page.iter().flat_map(|page| &page.rows);
+    let rows = rows.filter(|row| asking.scope.is_none_or(|scope| row.vhost == *scope));
     let choices: Vec<Choice> = rows.take(LISTED).map(choice).collect();
     if choices.is_empty() {
         let none = match asking.model.all_queues(asking.now) {

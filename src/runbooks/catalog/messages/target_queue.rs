@@ -62,7 +62,7 @@ pub(super) fn key_effect(action: &Action) -> Effect {
     }
 }
 
-const DEADLINE: Duration = Duration::from_secs(60);
+pub(super) const DEADLINE: Duration = Duration::from_secs(60);
 
 pub(super) struct TargetQueue<'a> {
     vhost: &'a VhostName,
@@ -186,6 +186,10 @@ impl<'a> TargetQueue<'a> {
         let read =
             is_read.then(|| Effect::change(format!("{name} has consumers, who get them at once")));
         declared.into_iter().chain(read).collect()
+    }
+
+    pub(super) fn declaration(&self) -> Option<&NewQueue> {
+        self.new.as_ref()
     }
 
     /// The step that declares it.

@@ -25,7 +25,8 @@ pub(super) fn check(
     rule: Option<&PolicyRule>,
     consent: Consent,
 ) -> (Vec<Effect>, Option<Question>) {
-    let mut outcome = match of_policy(target.model, (vhost, name), rule, target.now) {
+    let layer = target.action.policy_layer();
+    let mut outcome = match of_policy(target.model, (layer, vhost, name), rule, target.now) {
         Ok(Some(outcome)) => outcome,
         Ok(None) => {
             let answer = moot("no policy of this vhost limits or dead-letters messages");
@@ -54,8 +55,12 @@ pub(super) fn check(
     let dropped = intended.losses().filter(|share| share.count != Some(0));
     let holds = "no message is dropped, as last counted".to_owned();
     let answer = consent::answer(dropped.chain(side_effects.losses()), holds, INSTEAD);
-    let routes =
-        RouteOutlook::new(target, vhost, Alteration::Policy(name, rule)).unwrap_or_default();
+    // An operator policy has no key that routes.
+    let routes = if layer.is_ordinary() {
+        RouteOutlook::new(target, vhost, Alteration::Policy(name, rule)).unwrap_or_default()
+    } else {
+        RouteOutlook::default()
+    };
     consent::weigh(
         checks,
         &NO_SIDE_LOSS,
@@ -74,7 +79,7 @@ pub(super) fn check(
     if !named.is_empty() {
         effects.push(Effect::background(FOR_GOOD));
     }
-    let still = Question::policy_loses_only(vhost, name, rule.cloned(), named);
+    let still = Question::policy_loses_only(vhost, name, rule.cloned(), named, layer);
     (effects, Some(still))
 }
 
@@ -132,11 +137,11 @@ fn overridden(outcome: &PolicyOutcome) -> Vec<Effect> {
 
 /// What is read only if the change of the policy `name` may cost messages: the whole virtual host.
 pub(crate) fn facts(
-    Asked { model, now, .. }: Asked<'_>,
+    Asked { action, model, now }: Asked<'_>,
     (vhost, name): (&VhostName, &PolicyName),
     rule: Option<&PolicyRule>,
 ) -> Vec<Fact> {
-    let outcome = of_policy(model, (vhost, name), rule, now);
+    let outcome = of_policy(model, (action.policy_layer(), vhost, name), rule, now);
     let own = model
         .policies
         .last()
@@ -164,9 +169,9 @@ pub(crate) fn facts(
 }
 
 pub(super) fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
-    if let Action::PolicySet { rule } = asked.action {
+    if let Action::PolicySet { rule, .. } = asked.action {
         facts(asked, (&rule.vhost, &rule.name), Some(rule))
-    } else if let Action::PolicyClear { vhost, name } = asked.action {
+    } else if let Action::PolicyClear { vhost, name, .. } = asked.action {
         facts(asked, (vhost, name), None)
     } else {
         Vec::new()

@@ -160,7 +160,11 @@ pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
 
 /// Previews which queues would gain and lose which keys if the policy were set now.
 pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
-    let Action::PolicySet { rule } = asked.action else {
+    let Action::PolicySet {
+        rule,
+        operator: None,
+    } = asked.action
+    else {
         return Vec::new();
     };
     let (Some(policies), Some(_)) = (asked.model.policies.last(), asked.model.queues.last()) else {

@@ -104,8 +104,17 @@ pub(super) fn capped(
     let mut rows = coming(rows, rule, preview);
     rows.retain(|row| operators.operator_policy_of(row).is_some());
     let names = names(&rows)?;
+    let caps: BTreeSet<PolicyName> = rows
+        .iter()
+        .filter_map(|row| operators.operator_policy_of(row))
+        .into_set();
+    let caps = caps.iter().map(|name| match operators.named(name) {
+        Some(cap) => format!("{name} {}", Shown::new(cap.definition.as_str())),
+        None => name.to_string(),
+    });
     Some(format!(
-        "an operator policy applies too, and the lower limit wins: {names}"
+        "the operator policy {} applies too, and the lower limit wins: {names}",
+        some(caps)
     ))
 }
 

@@ -20,6 +20,7 @@ use changes::Changes;
 use rmqtop_commands::ApiCall;
 use rmqtop_forecast::Outcome;
 use rmqtop_forecast::routing::route_change::traffic_subjects;
+use rmqtop_model::PolicyLayer;
 use rmqtop_model::{
     Admission, DefinedObject, Definitions, DefinitionsPart, Feature, PolicyRule, SavedDefinitions,
 };
@@ -200,10 +201,15 @@ fn policy_step(
         DEADLINE,
         ApiCall::SetPolicy { rule: rule.clone() },
     );
-    step.before
-        .extend(losing.map(|it| {
-            Question::policy_loses_only(&rule.vhost, &rule.name, Some(rule.clone()), it)
-        }));
+    step.before.extend(losing.map(|it| {
+        Question::policy_loses_only(
+            &rule.vhost,
+            &rule.name,
+            Some(rule.clone()),
+            it,
+            PolicyLayer::Ordinary,
+        )
+    }));
     step.proved_by([Question::policy_is(rule)])
 }
 
@@ -272,8 +278,8 @@ impl<'a> Stages<'a> {
         let mut steps = imports("limits", &self.limits);
         steps.extend(imports("import", &self.objects));
         steps.extend(numbered(self.routes.clone()));
-
-        if steps.is_empty() {
+        let imports_later = self.policies.is_empty() && !self.parameters.is_empty();
+        if steps.is_empty() && !imports_later {
             steps.push(import_step(target, "import", saved, &[]));
         }
         for (number, (object, rule)) in (1..).zip(&self.policies) {
@@ -320,7 +326,7 @@ pub(crate) fn plan(target: Target<'_>, from: &Shown, consent: Consent) -> Result
     }
     if let Some(changed) = changes
         .differing()
-        .filter(|_| target.action.reverts().is_some())
+        .filter(|_| target.action.reverts().is_some() && !saved.is_earlier_link)
     {
         return Err(changed_since(
             target.action,
@@ -330,7 +336,13 @@ pub(crate) fn plan(target: Target<'_>, from: &Shown, consent: Consent) -> Result
     let mut stages = Stages::of(&changes, &model.inventory.api.user);
     let (steps, mut outlook) = routes::extract(target, live, &mut stages.objects);
     stages.routes = steps;
-    let outcome = losses::foresee(target, live, &stages.policies, &stages.parameters);
+    // A link that comes back only goes on with its work.
+    let new_links = if saved.is_earlier_link {
+        &[][..]
+    } else {
+        &stages.parameters
+    };
+    let outcome = losses::foresee(target, live, &stages.policies, new_links);
     outlook.add(of_messages(&outcome));
     let effects = changes.effects(model);
     let losing = outcome.ok().map(|it| consent::queues(it.losses()));

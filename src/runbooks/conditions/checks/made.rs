@@ -193,6 +193,16 @@ impl<'a> Checks<'a> {
         self.made.push((*check, answer));
     }
 
+    /// Keeps one row for a check that was made for several objects, with the gravest of its answers.
+    pub(crate) fn merge_repeats(&mut self) {
+        for (check, answer) in std::mem::take(&mut self.made) {
+            match self.made.iter_mut().find(|(made, _)| made.id == check.id) {
+                Some((_, earlier)) => *earlier = Judgement::gravest([earlier.clone(), answer]),
+                None => self.made.push((check, answer)),
+            }
+        }
+    }
+
     /// Whether no check so far forbids the plan.
     ///
     /// # Errors

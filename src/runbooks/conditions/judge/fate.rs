@@ -6,7 +6,7 @@ use crate::arguments::consent;
 use crate::prelude::*;
 use rmqtop_forecast::routing::topology;
 use rmqtop_forecast::{Load, Policies, PolicyChange, PolicyOutcome, Queue, Topology};
-use rmqtop_model::{PolicyName, PolicyRule, Support};
+use rmqtop_model::{PolicyLayer, PolicyName, PolicyRule, Support};
 
 /// A queue with its settings; otherwise the answer that says why it is not known.
 pub(crate) fn known<'t>(
@@ -84,12 +84,22 @@ pub(crate) fn room_known(
 /// Says what is not known.
 pub(crate) fn of_policy(
     model: &Model,
-    (vhost, name): (&VhostName, &PolicyName),
+    (layer, vhost, name): (PolicyLayer, &VhostName, &PolicyName),
     rule: Option<&PolicyRule>,
     now: Moment,
 ) -> Result<Option<PolicyOutcome>, String> {
     let known = model.policies.last().ok_or("the policies are not known")?;
-    let before = &Policies::of(known, vhost, Support::of(model, now));
+    let ordinary = Policies::of(known, vhost, Support::of(model, now));
+    let operators;
+    let before = if layer.is_ordinary() {
+        &ordinary
+    } else {
+        model
+            .operator_policies
+            .known(SourceKind::OperatorPolicies, now)?;
+        operators = Policies::of_operators(model, vhost, now);
+        &operators
+    };
     let change = PolicyChange { before, name, rule };
     if !change.is_risky() {
         return Ok(None);
@@ -103,7 +113,10 @@ pub(crate) fn of_policy(
     if !topology.is_whole() {
         return Err(model.vhost_gap(vhost));
     }
-    Ok(Some(change.outcome(&topology)))
+    Ok(Some(match layer {
+        PolicyLayer::Ordinary => change.outcome(&topology),
+        PolicyLayer::Operator => change.operator_outcome(&topology, &ordinary),
+    }))
 }
 
 /// Whether a change of policies costs messages only in the queues that its plan `named`.

@@ -14,6 +14,8 @@ pub struct Needs {
     pub only: BTreeMap<SourceKind, BTreeSet<Subject>>,
     /// The things to look up individually.
     pub things: BTreeSet<Subject>,
+    /// What another cluster must answer, with its name.
+    pub target: Option<(String, Box<Needs>)>,
 }
 
 impl Needs {
@@ -21,12 +23,22 @@ impl Needs {
     pub fn of<'a>(questions: impl IntoIterator<Item = &'a Question>) -> Self {
         let mut needs = Self::default();
         for question in questions {
-            for kind in question.needs() {
-                needs.add(*kind, question.asks_alone());
-            }
-            needs.things.extend(question.looks_into());
+            needs.ask(question);
         }
         needs
+    }
+
+    fn ask(&mut self, question: &Question) {
+        if let Question::AtTarget { cluster, question } = question {
+            let (_, needs) = self
+                .target
+                .get_or_insert_with(|| (cluster.clone(), Box::default()));
+            return needs.ask(question);
+        }
+        for kind in question.needs() {
+            self.add(*kind, question.asks_alone());
+        }
+        self.things.extend(question.looks_into());
     }
 
     /// Adds a source that all hosts, or `one` alone, must answer.
@@ -49,7 +61,7 @@ impl Needs {
 
     /// Whether nothing needs to be asked.
     pub fn is_empty(&self) -> bool {
-        self.kinds.is_empty() && self.things.is_empty()
+        self.kinds.is_empty() && self.things.is_empty() && self.target.is_none()
     }
 }
 

@@ -107,7 +107,7 @@ impl Costs {
         }
     }
 
-    pub(super) fn note_answer(&mut self, host: &HostName, path: &str, took: Duration) {
+    pub(crate) fn note_answer(&mut self, host: &HostName, path: &str, took: Duration) {
         self.answered_at.insert(host.clone(), Instant::now());
         if LOCAL.contains(&path) {
             self.latencies

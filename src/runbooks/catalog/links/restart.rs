@@ -11,7 +11,7 @@ use rmqtop_model::{BrokerLink, LinkKind};
 pub(crate) static RESTART: RunbookSpec = RunbookSpec {
     name: "link-restart",
     known_as: &["restart_shovel", "restart_federation_link"],
-    group: Group::Definitions,
+    group: Group::Links,
     words: "restart a shovel or a federation upstream's links",
     args: &[
         Arg {
