@@ -186,6 +186,10 @@ fn get(world: &World, at: usize, path: &[&str]) -> Option<Answer> {
                 .collect(),
             );
         }
+        ["vhosts", vhost, list @ "topic-permissions"] => {
+            let all = rows(world, at, list)?.into_iter();
+            return Some(all.filter(|row| text(row, "vhost") == *vhost).collect());
+        }
         ["shovels"] => return Some(shovels(world, at).collect()),
         _ => {}
     }
