@@ -223,9 +223,13 @@ case_a_purge_of_several_queues_is_undone() {
     done
 }
 
-# A plan ignores keys in its first moments, so this is repeated.
-answers_until() { # keys command...
-    if on_screen 'Type the '; then press C-u "$1" Enter; else press y; fi
+# Answers the prompt once it is shown; an earlier key would delay it.
+answers_until() { # name command...
+    if on_screen 'Type the '; then
+        press C-u "$1" Enter
+    elif on_screen 'y yes'; then
+        press y
+    fi
     "${@:2}"
 }
 
